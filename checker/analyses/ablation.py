@@ -13,8 +13,9 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, fields, replace
+from enum import Enum
 from pathlib import Path
-from types import CodeType
+from types import CodeType, ModuleType
 from typing import Any
 
 from precede.checker.core.bounds import Bounds
@@ -36,7 +37,9 @@ from precede.checker.core.property_records import (
 )
 from precede.checker.core.property_records.record import Culprit, Kind
 from precede.checker.core.result import PropertyResult, Result
-from precede.checker.imports.records import find_home
+from precede.checker.imports.edits import list_settings
+from precede.checker.imports.fingerprints import ATOMS
+from precede.checker.imports.records import find_home, look_up
 from precede.checker.imports.scope import enter_scope
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.series import OnProgress
@@ -249,6 +252,7 @@ class Ablation:
         try:
             with enter_scope(self.calls.loaded.scope):
                 changed = execute_module(code, ModuleLabels(), name, self.file, package)
+            _copy_settings(self._module, changed)
             cls = getattr(changed, type(self.model).__name__)
             model = cls(**{f.name: getattr(self.model, f.name) for f in fields(cls) if f.init})
         except Exception as error:
@@ -257,6 +261,17 @@ class Ablation:
 
     def _explore(self, calls: ModelCalls, on_progress: OnProgress, limits: Limits) -> Result:
         return model_check(Problem(calls, self.bounds, self.checked, search=STATE_SEARCH, limits=limits), on_progress)
+
+
+def _copy_settings(module: ModuleType, variant: ModuleType) -> None:
+    """Give the variant of a module the values that the caller has set in that module."""
+    constants = [name for name, value in vars(module).items() if type(value) in ATOMS and not name.startswith("__")]
+    for name in (*constants, *list_settings(module)):
+        owner, _, member = name.rpartition(".")
+        value = look_up(module, name)
+        if isinstance(value, Enum) and value.__module__ == module.__name__:  # the variant has its own enums
+            value = look_up(variant, type(value).__qualname__)(value.value)
+        setattr(look_up(variant, owner) if owner else variant, member, value)
 
 
 def default_properties(calls: ModelCalls) -> tuple[str, ...]:

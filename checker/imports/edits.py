@@ -29,6 +29,15 @@ def list_dependencies(module: ModuleType, modules: Mapping[str, ModuleType]) -> 
         yield from (modules[name] for name in names if name in modules)
 
 
+def list_closure(module: ModuleType, modules: dict[str, ModuleType]) -> list[ModuleType]:
+    """Return a module with all its packages and dependencies, direct or not."""
+    found = [module]
+    for known in found:  # the list grows
+        package = modules.get(known.__name__.rpartition(".")[0], known)
+        found += {package, *list_dependencies(known, modules)}.difference(found)
+    return found
+
+
 def find_outdated(modules: Mapping[str, ModuleType], replaced: Iterable[ModuleType]) -> dict[ModuleType, ModuleType]:
     """Return the outdated `modules`, each with the one that is the cause. Other files stand for the `replaced` ones."""
     records = {module: RECORDS[module] for module in modules.values() if module in RECORDS}
@@ -75,9 +84,21 @@ def _find_start_time() -> float:
 def find_changed_import(record: Record) -> str | None:
     """Return another module of the user that a module assigns to while it is imported, as by `config.SLACK = 1`."""
     tree = syntax.parse(record.source)
-    assigned = set(syntax.list_assigned_variables(tree))
-    names = (name for variable, name in syntax.list_imports(tree, record.package) if variable in assigned)
-    return next((name for name in names if name in LATEST or name.rpartition(".")[0] in LATEST), None)
+    changes = set(syntax.list_changed_variables(tree))
+    modules = {known: module for module, known in RECORDS.items()}
+    for variable, name in syntax.list_imports(tree, record.package):
+        other = LATEST.get(name) or LATEST.get(name.rpartition(".")[0])
+        if other is None or other not in modules:
+            continue
+        if (variable, True) in changes or ((variable, False) in changes and list_settings(modules[other])):
+            return name
+    return None
+
+
+def list_settings(module: ModuleType) -> list[str]:
+    """Return the names, such as "SLACK" or "Mine.load", whose values have changed since the module's record."""
+    first = RECORDS[module].values if module in RECORDS else {}
+    return [name for name, now in take_fingerprints(module).items() if first.get(name, now).data != now.data]
 
 
 def _run_again(module: ModuleType, source: bytes | None) -> Record | None:

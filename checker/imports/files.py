@@ -2,57 +2,41 @@
 
 from __future__ import annotations
 
-import os
 import re
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from functools import cache
 from importlib import import_module
 from importlib.machinery import PathFinder
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
-from types import ModuleType, SimpleNamespace
-from typing import Any, NamedTuple
+from types import ModuleType
 
 from . import syntax
-from .edits import confirm_current, find_outdated, list_dependencies
-from .fingerprints import Fingerprints, take_fingerprints
+from .edits import confirm_current, find_outdated, list_closure
 from .notes import note_missed_settings, note_unknown_data
 from .records import PRECEDE_FOLDERS, RECORDS, Record, list_user_modules, read_file
+from .reuse import fill_cache, take_from_cache
 from .scope import (
     OutdatedModule,
     RecordingLoader,
     Scope,
     find_free_name,
-    get_origin,
     is_library,
     is_same_place,
     observe_imports,
-    pop_package,
-    read_table,
     user_code_lock,
 )
+from .side_effects import confine_changes
 
-
-class _Cached(NamedTuple):
-    """A module that a job has imported, with all that must be unchanged if the next job is to use it again."""
-
-    module: ModuleType
-    values: dict[ModuleType, Fingerprints]  # its own, and those of its direct and indirect dependencies
-    places: dict[str, str | None]  # where the top-level names that they import were found
-    environment: tuple[Any, ...]
-
-
-_cache: dict[str, _Cached] = {}
-"""These stay out of `sys.modules`, where an `import` of the caller would get them even after an edit."""
 _permanent: set[ModuleType] = set()
 
 
 def import_file(path: Path, scope: Scope, follows_edits: bool = True) -> ModuleType:
     """Return the module of a file in this scope. Raises OutdatedModule, and whatever the user's code raises.
 
-    Without `follows_edits`, the caller's modules are taken even if they are outdated, except that of the file itself.
+    Without `follows_edits`, the caller's modules are taken even if they are outdated, except that of the file itself,
+    and keep what the file assigns in them.
     """
     observe_imports()
     file = path.resolve()
@@ -79,7 +63,7 @@ def import_for_good(path: Path) -> ModuleType:
         module = import_file(path, scope := Scope(), follows_edits=False)
         with scope:
             modules = list_user_modules()
-            used = _list_closure(module, modules)
+            used = list_closure(module, modules)
             names = {name for other in used if other in RECORDS for name in RECORDS[other].imports}
             is_unfinished = any(name.partition(".")[0] not in sys.modules for name in names)
         with Scope():
@@ -115,9 +99,14 @@ def _count_packages(file: Path) -> int:
     package = file.parents[depth - 1].name
     if not depth or package in sys.stdlib_module_names:
         return 0
-    tops = {name.partition(".")[0] for _, name in syntax.list_imports(syntax.parse(read_file(file)), None)}
-    imports_neighbour = any(file.with_name(f"{top}.py").is_file() and not is_library(top) for top in tops)
-    return 0 if imports_neighbour and not level and package not in tops else depth
+    imports = [name.split(".") for _, name in syntax.list_imports(syntax.parse(read_file(file)), package)]
+    members = {entry.stem for entry in file.parent.iterdir()}
+    # If a neighbour has the name of the package, only the import of a submodule shows which of them is meant.
+    uses_package = any(top == package and (top not in members or members & set(rest)) for top, *rest in imports)
+    uses_neighbour = any(
+        top != file.stem and file.with_name(f"{top}.py").is_file() and not is_library(top) for top, *_ in imports
+    )
+    return 0 if uses_neighbour and not level and not uses_package else depth
 
 
 def _import_once(file: Path, depth: int, scope: Scope, follows_edits: bool) -> ModuleType:
@@ -125,7 +114,7 @@ def _import_once(file: Path, depth: int, scope: Scope, follows_edits: bool) -> M
     name = ".".join(file.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
     with _searching(scope, [str(root), str(file.parent)]):
         callers = _choose_modules(file, scope, follows_edits)
-        with scope, _confining_changes(scope, callers):
+        with scope, confine_changes(scope, callers if follows_edits else {}):
             if file not in scope.modules and depth:
                 scope.shadow([name.partition(".")[0]], root)
                 import_module(name.rpartition(".")[0] or name)
@@ -134,14 +123,14 @@ def _import_once(file: Path, depth: int, scope: Scope, follows_edits: bool) -> M
             if scope.refusal:
                 raise scope.refusal
             module = scope.modules[file]
-            used = [other for other in _list_closure(module, list_user_modules()) if other in RECORDS]
+            used = [other for other in list_closure(module, list_user_modules()) if other in RECORDS]
             scope.require_current_classes(used)
             for other in used:
                 RECORDS[other].announce_use()
                 note_missed_settings(other)
                 note_unknown_data(other)
             if Record.is_needed_later:
-                _fill_cache(scope, callers)
+                fill_cache(scope, callers)
     return module
 
 
@@ -169,32 +158,6 @@ def _searching(scope: Scope, folders: list[str]) -> Iterator[None]:
         scope.folders = list(dict.fromkeys((*earlier, *scope.folders)))
 
 
-@contextmanager
-def _confining_changes(scope: Scope, callers: dict[str, ModuleType]) -> Iterator[None]:
-    """Keep within the scope what a file adds to `sys.path`, and what it assigns in the caller's modules."""
-    tables = [vars(module) for name, module in callers.items() if name != "__main__"]
-    for value in [value for table in tables for key, value in table.items() if not key.startswith("__")]:
-        is_settings_object = type(value) is SimpleNamespace or type(value).__module__ in callers
-        tables.append(getattr(value, "__dict__", {}) if is_settings_object else value)
-    changeable = [table for table in tables if type(table) is dict or issubclass(type(table), type)]
-    path, copies = list(sys.path), [(table, dict(read_table(table))) for table in changeable]
-    scope.first_entry, scope.shadowed, scope.refusal = path[0], {}, None
-    try:
-        yield
-    finally:
-        for name, modules in scope.shadowed.items():
-            if modules or name in sys.stdlib_module_names:
-                pop_package(name)
-                sys.modules.update(modules)
-        for table, before in copies:
-            for key, value in list(read_table(table).items()):
-                if key not in before or before[key] is not value:
-                    scope.own_entry(table, key, before)
-        scope.folders += [os.path.abspath(entry) for entry in sys.path if entry not in path]
-        sys.path[:] = path
-        scope.first_entry = scope.shadowed = None
-
-
 def _choose_modules(file: Path, scope: Scope, follows_edits: bool) -> dict[str, ModuleType]:
     """Give the scope the current modules of the caller and the last job, and hide the rest. Return the caller's."""
     with Scope():
@@ -218,7 +181,7 @@ def _choose_modules(file: Path, scope: Scope, follows_edits: bool) -> dict[str, 
                 scope.modules[place] = module
                 if scope.outdated.pop(place, None):
                     scope.bind(name, module)
-        _take_from_cache(scope)
+        take_from_cache(scope)
     return callers
 
 
@@ -231,59 +194,3 @@ def _list_replaced(scope: Scope, callers: dict[str, ModuleType]) -> list[ModuleT
             if spec and not is_same_place(spec, module):
                 tops.add(name)
     return [module for name, module in callers.items() if name.partition(".")[0] in tops]
-
-
-def _list_closure(module: ModuleType, modules: dict[str, ModuleType]) -> list[ModuleType]:
-    """Return a module with all its packages and dependencies, direct or not."""
-    found = [module]
-    for known in found:  # the list grows
-        package = modules.get(known.__name__.rpartition(".")[0], known)
-        found += {package, *list_dependencies(known, modules)}.difference(found)
-    return found
-
-
-def _read_environment() -> tuple[Any, ...]:
-    return os.getcwd(), list(sys.argv), {**os.environ, "PYTEST_CURRENT_TEST": ""}
-
-
-def _fill_cache(scope: Scope, callers: dict[str, ModuleType]) -> None:
-    modules, fingerprint, locate = list_user_modules(), cache(take_fingerprints), cache(scope.locate)
-    shadowed = scope.shadowed or {}
-    own = {name: module for name, module in modules.items() if name not in callers and name not in shadowed}
-    _cache.clear()
-    for name, module in own.items():
-        closure = _list_closure(module, modules)
-        records = {other: RECORDS[other] for other in closure if other in RECORDS}
-        tops = {used.partition(".")[0] for record in records.values() for used in record.imports}
-        if "__main__" in tops or not {*own.values(), *callers.values()}.issuperset(closure):  # it would keep a copy
-            continue
-        values = {
-            other: records[other].values if other in own.values() and other in records else fingerprint(other)
-            for other in closure
-        }
-        specs = {top: locate(top) for top in (*tops, name.partition(".")[0])}
-        places = {top: get_origin(spec) if spec else None for top, spec in specs.items()}
-        _cache[name] = _Cached(module, values, places, _read_environment())
-
-
-def _take_from_cache(scope: Scope) -> None:
-    fingerprint, locate = cache(take_fingerprints), cache(scope.locate)
-    free = {name: entry for name, entry in _cache.items() if name not in sys.modules}
-
-    def is_unchanged(module: ModuleType, values: Fingerprints) -> bool:
-        name, record = module.__name__, RECORDS.get(module)
-        if module is not (free[name].module if name in free else sys.modules.get(name)):
-            return False
-        if record and (record.file in scope.outdated or scope.modules.get(record.file, module) is not module):
-            return False
-        if record and record.file in scope.compilers and scope.compilers[record.file][0] != module.__file__:
-            return name not in free and fingerprint(module) == values  # messages name a file as it was typed
-        return not (record and record.find_edit()) and fingerprint(module) == values
-
-    for name, (module, values, places, environment) in sorted(free.items()):
-        specs = {top: locate(top) for top in places}
-        is_found = places == {top: get_origin(spec) if spec else None for top, spec in specs.items()}
-        if is_found and environment == _read_environment() and all(map(is_unchanged, values, values.values())):
-            scope.bind(name, module)
-            if module in RECORDS:
-                scope.modules[RECORDS[module].file] = module

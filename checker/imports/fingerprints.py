@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 
 ATOMS: frozenset[type] = frozenset({bool, bytes, complex, float, int, str, type(None)})
 MAX_PARTS = 200_000
-"""A value with more objects, apart from those in flat tables, always counts as changed."""
+MAX_ARRAY_BYTES = 2**24
 
 
 class Fingerprint(NamedTuple):
@@ -29,42 +29,50 @@ Fingerprints = dict[str, Fingerprint]
 
 def take_fingerprints(module: ModuleType) -> Fingerprints:
     """Return a fingerprint for each global, and for each member of the module's classes, such as "Mine.send"."""
-    values, home = _select_members(vars(module)), module.__name__
-    for name, value in list(values.items()):
-        if issubclass(type(value), type) and value.__module__ == home:
-            values |= {f"{name}.{key}": member for key, member in _select_members(vars(value)).items()}
-        elif type(value) is ModuleType and value.__name__ == f"{home}.{name}":  # any import may bind a submodule
-            del values[name]
-    return {name: _take_fingerprint(value, home) for name, value in values.items()}
+    members, home = list(_select_members(vars(module)).items()), module.__name__
+    fingerprints = {}
+    for name, value in members:  # the list grows
+        is_own_class = issubclass(type(value), type) and value.__module__ == home
+        if is_own_class and ("." not in name or value.__qualname__ == name):
+            members += [(f"{name}.{key}", member) for key, member in _select_members(vars(value)).items()]
+        if type(value) is not ModuleType or value.__name__ != f"{home}.{name}":  # any import may bind a submodule
+            try:
+                fingerprints[name] = _take_fingerprint(value, home)
+            except Exception:  # a value that is too large or cannot be read always counts as changed
+                fingerprints[name] = Fingerprint(object(), object())
+    return fingerprints
 
 
 def _select_members(namespace: Any) -> dict[str, Any]:
     """Leave out the bookkeeping of Python and of enums."""
     members = list(namespace.items())
-    return {name: value for name, value in members if type(value) is FunctionType or not re.fullmatch("_.+_", name)}
+    return {
+        name: value for name, value in members if type(value) is FunctionType or not re.fullmatch("_.+_", str(name))
+    }
 
 
 def _take_fingerprint(root: Any, home: str) -> Fingerprint:
     data: list[Any] = []
     code: list[Any] = []
-    parts, seen = [root], set()
+    seen: dict[int, int] = {}
+    parts = [root]
     for value in parts:  # the list grows
         kind = type(value)
         if len(parts) > MAX_PARTS:
-            return Fingerprint(object(), object())
+            raise OverflowError
         if kind in ATOMS:
             data.append(value if kind in (str, bytes) else marshal.dumps(value, 2))
             continue
-        data.append(kind.__name__)
+        data.append((kind.__name__, seen.get(id(value))))
         if id(value) in seen or issubclass(kind, IOBase) or kind.__module__ == "logging":
             continue
-        seen.add(id(value))
+        seen[id(value)] = len(seen)
         if issubclass(kind, type):
             data.append((value.__module__, value.__qualname__))
             code.append([base.__name__ for base in value.__mro__] if value.__module__ == home else id(value))
         elif kind is FunctionType:
             data.append((value.__globals__.get("__name__"), value.__code__.co_name))
-            code.append(_describe_code(value.__code__))
+            (data if value.__name__ == "<lambda>" else code).append(str(_describe_code(value.__code__)))
             parts += (value.__defaults__, value.__kwdefaults__, value.__closure__)
         elif issubclass(kind, ModuleType):
             data.append(object.__getattribute__(value, "__name__"))
@@ -82,6 +90,8 @@ def _take_fingerprint(root: Any, home: str) -> Fingerprint:
                 object.__getattribute__(value, "__dict__")
             parts += get_referents(value)
             with suppress(TypeError, ValueError), memoryview(value) as array:
+                if array.nbytes > MAX_ARRAY_BYTES:
+                    raise OverflowError
                 data.append(zlib.crc32(array if array.c_contiguous else array.tobytes()))
     return Fingerprint(hash(tuple(data)), hash(str(code)))
 

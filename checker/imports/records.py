@@ -54,6 +54,7 @@ class Record:
         self.data: dict[Path, bytes | None] = {}
         self.values: Fingerprints = {}
         self.finished = time.monotonic_ns()
+        self.environment = hash(frozenset(os.environ.items()))
         self.reloaded = 0
         """When the module last got new contents in place, as from `importlib.reload`; like `finished` in ns."""
 
@@ -146,9 +147,8 @@ def store_record(module: ModuleType, record: Record) -> None:
         is_changed = earlier.find_edit() or any(other.reloaded > earlier.finished for other in RECORDS.values())
         # A reload also serves to read the environment again.
         has_new_values = any(old.data != record.values.get(name, old).data for name, old in earlier.values.items())
-        record.reloaded = (
-            record.finished if is_changed or (has_new_values and earlier.is_observed) else earlier.reloaded
-        )
+        has_new_input = has_new_values and earlier.environment != record.environment
+        record.reloaded = record.finished if is_changed or has_new_input else earlier.reloaded
     RECORDS[module] = LATEST[module.__name__] = record
 
 
@@ -158,6 +158,8 @@ def list_user_modules() -> dict[str, ModuleType]:
     for name, module in sys.modules.copy().items():
         if type(module) is not ModuleType or name.partition(".")[0] == "precede":
             continue
+        if vars(module).get("__file__") and not getattr(module.__spec__, "has_location", True):
+            continue  # it is a variant of a file, as of `precede ablate`
         if module in RECORDS or is_user_place(name, get_place(module)):
             modules[name] = module
             if module not in RECORDS and vars(module).get("__file__"):

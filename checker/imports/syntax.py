@@ -32,14 +32,15 @@ def list_imports(tree: ast.Module, package: str | None) -> Iterator[tuple[str, s
                 yield from ((alias.asname or alias.name, f"{base}.{alias.name}") for alias in node.names)
 
 
-def list_assigned_variables(node: ast.AST) -> Iterator[str]:
-    """Yield each variable of which a part is assigned outside functions, such as "a" for `a.b[0] = 1`."""
-    if isinstance(node, ast.Attribute | ast.Subscript) and isinstance(node.ctx, ast.Store):
-        yield re.split(r"\W", ast.unparse(node))[0]
+def list_changed_variables(node: ast.AST) -> Iterator[tuple[str, bool]]:
+    """Yield the variables that code outside functions changes: ("a", True) for `a.b = 1`, ("a", False) for `a.f()`."""
+    is_assigned = isinstance(node, ast.Attribute | ast.Subscript) and isinstance(node.ctx, ast.Store)
+    if is_assigned or (isinstance(node, ast.Expr) and isinstance(node.value, ast.Call)):
+        yield re.split(r"\W", ast.unparse(node))[0], is_assigned
     is_main_block = isinstance(node, ast.If) and "__main__" in ast.unparse(node.test)
     if not is_main_block and not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
         for child in ast.iter_child_nodes(node):
-            yield from list_assigned_variables(child)
+            yield from list_changed_variables(child)
 
 
 def list_reading_calls(tree: ast.Module) -> list[ast.AST]:

@@ -266,11 +266,13 @@ def test_an_error_in_an_imported_file_names_its_line(notebook):
         verdict("mine.py")
 
 
-@pytest.mark.parametrize("place", ["settings.STRICT", "settings.TABLE[0]", "settings.BOX.strict", "settings.C.n"])
+@pytest.mark.parametrize(
+    "place", ["settings.STRICT", "settings.TABLE[0]", "settings.BOX.strict", "settings.C.n", "settings.C.a[0]"]
+)
 def test_what_a_file_assigns_in_another_module_does_not_outlive_it(notebook, place):
     lax, strict = (tuned(f"import settings; {line}", strict=place) for line in ("pass", f"{place} = 1"))
     values = "STRICT, TABLE, BOX = 0, {0: 0}, types.SimpleNamespace(strict=0)"
-    write({"settings.py": f"import types\n{values}\nclass C: n = 0"})
+    write({"settings.py": f"import types\n{values}\nclass C: n, a = 0, [0]"})
     write({"mine.py": strict, "lax.py": lax})
     importlib.import_module("settings")
     assert [verdict("mine.py"), verdict("lax.py")] == ["holds", "violated"]
@@ -311,3 +313,28 @@ def test_a_reload_that_reads_the_environment_reaches_the_importers(notebook, mon
 def test_a_script_in_a_package_gets_its_neighbour(notebook):
     write({"counts.py": CLOCKS, "v2/__init__.py": "", "v2/counts.py": THRIFTY, "v2/mine.py": CHILD})
     assert verdict("v2/mine.py") == "violated"
+
+
+def test_an_edit_of_a_nested_class_is_not_taken_for_no_change(notebook):
+    text = tuned("TAG = 0\nclass A:\n    class B: strict = 1", strict="A.B.strict")
+    write({"mine.py": text})
+    importlib.import_module("mine").TAG = 1
+    write({"mine.py": text.replace("strict = 1", "strict = 0")})
+    with pytest.raises(precede.PrecedeError, match=r"setting of mine\.TAG"):
+        verdict("mine.py")
+
+
+def test_a_node_keeps_what_its_file_assigns(notebook):
+    write({"settings.py": "STRICT = 0", "mine.py": tuned("import settings; settings.STRICT = 1")})
+    settings = importlib.import_module("settings")
+    algorithms.load_model("mine.py:Clocks")
+    assert settings.STRICT == 1
+
+
+@pytest.mark.slow
+def test_an_ablation_keeps_the_settings_and_leaves_no_variant(notebook):
+    write({"mine.py": tuned("STRICT = 0", inside="len(state)  # s1\n        pass")})
+    precede.ablate("mine.py", sends=2)
+    assert type(load_model("mine.py").model).__module__ == "mine"
+    importlib.import_module("mine").STRICT = 1
+    assert [step["needed_for"] for step in precede.ablate("mine.py", sends=2).json["labels"]] == [[]]
