@@ -12,6 +12,7 @@ from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.java_choice import HOME_VARIABLE, JavaNeed, select_java
 
 OLDEST_JAVA = 17
+NEWEST_SUPPORTED_JAVA = {"4.0": 21, "4.1": 21, "4.2": 25}
 NEWEST_JAVA_OF_OLD_HADOOP = 22
 FIRST_NEW_HADOOP = (3, 4, 3)
 """Earlier versions call `Subject.getSubject`, which raises since Java 23 (HADOOP-19212)."""
@@ -32,8 +33,9 @@ def find_java_need() -> JavaNeed:
     """Return the versions of Java on which this Spark runs."""
     hadoop = _find_jar_version("hadoop-client-api")
     is_old = hadoop and tuple(map(int, hadoop.split("."))) < FIRST_NEW_HADOOP
-    name = f"Spark {_find_jar_version('spark-core')}".strip()
-    return JavaNeed(name, OLDEST_JAVA, NEWEST_JAVA_OF_OLD_HADOOP if is_old else None)
+    spark = _find_jar_version("spark-core")
+    supported = NEWEST_SUPPORTED_JAVA.get(spark.rpartition(".")[0], max(NEWEST_SUPPORTED_JAVA.values()))
+    return JavaNeed(f"Spark {spark}".strip(), OLDEST_JAVA, NEWEST_JAVA_OF_OLD_HADOOP if is_old else None, supported)
 
 
 def require_matching_spark() -> None:

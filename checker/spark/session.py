@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING
 
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import temporary_folder
+from precede.checker.support.java_choice import choose_locale
 from precede.checker.support.signals import keep_interrupt_handlers
 from . import connect, internals
 from .cluster_diagnostics import warn_if_no_workers
@@ -137,6 +138,8 @@ def _silence_loggers(cleanup: ExitStack) -> None:
     """Until `cleanup` closes, drop the log records of failures that PySpark and Py4J also raise."""
     from pyspark.logger import PySparkLogger
 
+    # Python 3.15 has no older pandas, so nobody could follow this advice. Threads make it unsafe to undo a filter.
+    warnings.filterwarnings("ignore", "PySpark does not yet fully support pandas", FutureWarning)
     for logger, keep in (
         (PySparkLogger.getLogger("SQLQueryContextLogger"), lambda record: False),
         (logging.getLogger(), lambda record: "py4j" not in Path(record.pathname).parts),
@@ -176,7 +179,7 @@ def _launch_java(settings: dict[str, str], errors: int) -> None:
     """Start Spark's Java process, which ends with the last job. `errors` is the descriptor of its standard error."""
     _require_hadoop_on_windows()
     require_matching_spark()
-    variables = choose_java_variables() | {DRIVER_PYTHON: sys.executable}
+    variables = choose_java_variables() | choose_locale() | {DRIVER_PYTHON: sys.executable}
     if is_on_this_machine(settings["spark.master"]) and "SPARK_LOCAL_IP" not in os.environ:
         variables["SPARK_LOCAL_IP"] = "127.0.0.1"  # the address on which the Spark UI listens
     before = {name: os.environ[name] for name in variables if name in os.environ}

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import locale
 import os
 import re
 import shutil
+import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryFile
+from threading import Lock
 
 from .errors import EnvironmentProblem
 from .hooks import java_installers
@@ -20,6 +23,7 @@ INSTALL_COMMAND = "precede demo --install-java"
 INSTALLED_VERSION = 21
 HOME_VARIABLE = "JAVA_HOME"
 START_SECONDS = 30
+_locale_lock = Lock()
 
 
 @dataclass(frozen=True)
@@ -29,6 +33,8 @@ class JavaNeed:
     job: str
     oldest: int
     newest: int | None = None
+    newest_supported: int | None = None
+    """A later version may work, but is taken only if there is no other."""
 
     def allows(self, version: int) -> bool:
         """Return whether the job runs on this major version."""
@@ -51,6 +57,11 @@ class Java:
         """Return whether to use it. A wrapper script that hides the version may well work, so it is tried."""
         return self.starts and (self.version is None or need.allows(self.version))
 
+    def is_supported(self, need: JavaNeed) -> bool:
+        """Return whether it suits, and is not known to be newer than the job's makers support."""
+        is_too_new = self.version and need.newest_supported and self.version > need.newest_supported
+        return self.suits(need) and not is_too_new
+
     def __str__(self) -> str:
         return f"{self.command} ({self.origin}) {f'is Java {self.version}' if self.starts else 'does not start'}"
 
@@ -60,10 +71,12 @@ def select_java(need: JavaNeed) -> Java:
     refuse_in_browser("Java")
     rejected = []
     for java in list_javas():
-        if java.suits(need):
+        if java.is_supported(need):
             return java
-        rejected.append(str(java))
-    found = f"no suitable Java was found: {', '.join(rejected)}" if rejected else "no Java was found"
+        rejected.append(java)
+    if unsupported := next((java for java in rejected if java.suits(need)), None):
+        return unsupported
+    found = f"no suitable Java was found: {', '.join(map(str, rejected))}" if rejected else "no Java was found"
     problem = f"{found}; {need}"
     if not need.allows(INSTALLED_VERSION):
         raise EnvironmentProblem(f"{problem}: set {HOME_VARIABLE} to one")
@@ -73,8 +86,26 @@ def select_java(need: JavaNeed) -> Java:
 
 
 def has_suitable_java(need: JavaNeed) -> bool:
-    """Return whether `select_java` would find one without installing it."""
-    return any(java.suits(need) for java in list_javas())
+    """Return whether `select_java` would find a supported one without installing it."""
+    return any(java.is_supported(need) for java in list_javas())
+
+
+def choose_locale() -> dict[str, str]:
+    """Return the environment variables that Java needs to open a path with letters beyond ASCII.
+
+    Java takes the encoding of paths from the locale. That is ASCII in the locale C, and if any part of the user's
+    locale is not installed.
+    """
+    if sys.platform != "linux":
+        return {}
+    with _locale_lock, suppress(locale.Error):
+        previous = locale.setlocale(locale.LC_ALL)
+        locale.setlocale(locale.LC_ALL, "")  # as Java does
+        characters = locale.setlocale(locale.LC_CTYPE)
+        locale.setlocale(locale.LC_ALL, previous)
+        if characters not in ("C", "POSIX"):
+            return {}
+    return {"LC_ALL": "C.UTF-8"}
 
 
 def list_javas() -> Iterator[Java]:

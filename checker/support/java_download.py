@@ -29,13 +29,15 @@ class _Download:
         self.status = "looking up the packages of Java"
 
     async def fetch(self, partial: Path, folder: Path) -> None:
-        from rattler import Gateway, VirtualPackage, install, solve
+        from rattler import Client, Gateway, VirtualPackage, install, solve
         from rattler.install import InstallerReporter
+        from rattler.networking import RetryMiddleware
 
+        client = Client([RetryMiddleware()])
         records = await solve(
             [os.environ.get(CHANNEL_VARIABLE) or "conda-forge"],
             [f"openjdk {INSTALLED_VERSION}.*"],
-            gateway=Gateway(cache_dir=partial / "index"),
+            gateway=Gateway(cache_dir=partial / "index", client=client),
             virtual_packages=VirtualPackage.detect(),
         )
         size = sum(record.size or 0 for record in records)
@@ -60,6 +62,7 @@ class _Download:
             target_prefix=partial / folder.name,
             alternative_target_prefix=folder,
             cache_dir=partial / "packages",
+            client=client,
             execute_link_scripts=False,
             reporter=Reporter(),  # type: ignore[abstract]  # its other callbacks do nothing
         )
@@ -86,7 +89,10 @@ def main() -> int:
     except Exception as error:  # those of py-rattler have no base class of their own
         first, *causes = " ".join(str(error).split()).split(" Caused by: ")
         cause = ": ".join([first, *causes[-1:]])
-        failure = f"the download failed ({cause}); it needs the network, or a mirror in {CHANNEL_VARIABLE}"
+        advice = f"it needs the network, or a mirror in {CHANNEL_VARIABLE}"
+        if "UnknownIssuer" in str(error):
+            advice = "set SSL_CERT_FILE to the certificate of the authority that your mirror or proxy uses"
+        failure = f"the download failed ({cause}); {advice}"
         print(explain_missing_package(error) or failure, file=sys.stderr, flush=True)
         return 1
     return 0

@@ -13,7 +13,7 @@ from precede.checker.spark.installation import choose_java_variables, find_java_
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.java import find_java
 from precede.checker.support.java_choice import JavaNeed, select_java
-from tests.common.support.java import require_java_for_spark, write_fake_java
+from tests.common.support.java import needs_java, require_java_for_spark, write_fake_java
 from tests.common.support.platforms import needs_posix, write_shell_script
 
 pytestmark = needs_posix
@@ -139,3 +139,25 @@ def test_without_java_a_test_that_needs_it_is_skipped_and_another_failure_stays(
     command = [sys.executable, "-m", "pytest", "-rfs", "-p", "tests.common.support.java", tmp_path]
     out = subprocess.run([*command, "-n0"], cwd=ROOT, capture_output=True, text=True).stdout
     assert "1 failed, 1 skipped" in out and "::test_wrong" in out and "no suitable Java here" in out
+
+
+@pytest.mark.parametrize(
+    ("spark", "versions", "chosen"),
+    [("4.2.0", ("26", "25", "21"), 1), ("4.1.1", ("26", "25", "21"), 2), ("4.2.0", ("11", "26", "27"), 1)],
+)
+def test_spark_prefers_a_java_that_its_version_supports(put_javas, old_spark, spark, versions, chosen):
+    (old_spark / "jars/hadoop-client-api-3.4.1.jar").rename(old_spark / "jars/hadoop-client-api-3.5.0.jar")
+    (old_spark / "jars/spark-core_2.13-4.0.5.jar").rename(old_spark / f"jars/spark-core_2.13-{spark}.jar")
+    commands = put_javas(*versions)
+    assert select_java(find_java_need()).command == commands[chosen]
+
+
+@needs_java
+@pytest.mark.external
+@pytest.mark.parametrize(("variable", "value"), [("LC_ALL", "C"), ("LANG", "xx_XX.UTF-8")])
+def test_tlc_runs_in_a_folder_whose_name_the_locale_cannot_spell(tmp_path, variable, value):
+    (folder := tmp_path / "Übung").mkdir()
+    shutil.copy(ROOT / "tests/cases/python/Purse.tla", folder)
+    variables = {name: text for name, text in os.environ.items() if not name.startswith("LC_")} | {variable: value}
+    command = [sys.executable, "-m", "precede", "tlc", "Purse.tla", "--invariant", "Inv"]
+    assert subprocess.run(command, cwd=folder, env=variables).returncode == 12

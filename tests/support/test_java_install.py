@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 import signal
+import ssl
 import subprocess
 import sys
 import tarfile
@@ -35,6 +36,7 @@ CASES = Path(__file__).parents[1] / "cases/setup"
 PRECEDE = [sys.executable, "-m", "precede"]
 RECORD = {"name": "openjdk", "version": "21.0.1", "build": "0", "build_number": 0, "depends": [], "subdir": "noarch"}
 PACKAGE, JAVA = "openjdk-21.0.1-0.tar.bz2", "lib/jvm/bin/java"
+OPENSSL = shutil.which("openssl")
 TOOLS_OF_SPARK = ("bash", "dirname", "env", "grep", "ps", "sed", "uname", "rm", "chmod", "ls", "getconf", "id")
 
 
@@ -44,6 +46,7 @@ class Mirror(ThreadingHTTPServer):
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)
         self.requests, self.is_asked, self.may_send = [], threading.Event(), threading.Event()
+        self.busy = set()  # the files whose next request gets a 503
         self.may_send.set()
         self.publish("echo 'the new version \"21.0.1\"'")
 
@@ -64,6 +67,9 @@ class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
         name = self.path.removeprefix("/mirror/noarch/")
         self.server.requests.append(name)
+        if name in self.server.busy:
+            self.server.busy.remove(name)
+            return self.send_error(503)
         if name == PACKAGE:
             self.server.is_asked.set()
             self.server.may_send.wait()
@@ -172,6 +178,29 @@ def test_a_java_that_does_not_start_or_has_another_digest_is_not_installed(mirro
     with pytest.raises(EnvironmentProblem, match="the download failed"):
         install_java(ProgressLine())
     assert os.listdir(cache) == ["lock"]
+
+
+def test_a_busy_mirror_is_asked_again(mirror, cache):
+    mirror.busy = {"repodata_shards.msgpack.zst", "repodata.json", PACKAGE}
+    install_java(ProgressLine())
+    assert not mirror.busy and find_java() == str(cache / "21" / JAVA)
+
+
+@pytest.mark.skipif(not OPENSSL, reason="needs openssl")
+def test_a_mirror_with_its_own_authority_gets_advice_that_works(mirror, cache, monkeypatch):
+    signed = "-CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE"
+    for name, options in (("ca", ""), ("mirror", signed)):
+        request = f"req -x509 -newkey rsa:2048 -nodes -subj /CN={name} -keyout {name}.key -out {name}.pem {options}"
+        subprocess.run([OPENSSL, *request.split()], check=True)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("mirror.pem", "mirror.key")
+    mirror.socket = context.wrap_socket(mirror.socket, server_side=True)
+    monkeypatch.setenv(CHANNEL_VARIABLE, f"https://127.0.0.1:{mirror.server_port}/mirror")
+    with pytest.raises(EnvironmentProblem, match="set SSL_CERT_FILE to"):
+        install_java(ProgressLine())
+    monkeypatch.setenv("SSL_CERT_FILE", os.path.abspath("ca.pem"))
+    install_java(ProgressLine())
+    assert find_java() == str(cache / "21" / JAVA)
 
 
 def test_without_a_network_the_demo_says_so_and_does_the_rest(mirror, small_demo, capsys):

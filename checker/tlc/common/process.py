@@ -23,6 +23,7 @@ from precede.checker.support.errors import (
     SpecificationError,
     UsageError,
 )
+from precede.checker.support.java_choice import choose_locale
 from precede.checker.support.portable import current_memory
 from precede.checker.support.progress import Progress
 from precede.checker.support.signals import on_interrupt
@@ -155,7 +156,13 @@ class TlcProcess:
     def _spawn_and_wait(self, command: list[str], folder: Path, working_folder: Path, errors: int) -> int:
         """Return Java's exit code. Its standard error goes to the file descriptor `errors`."""
         with ManagedProcess(
-            command, cwd=working_folder, stdout=PIPE, stderr=errors, encoding="utf-8", errors="replace"
+            command,
+            cwd=working_folder,
+            env=os.environ | choose_locale(),
+            stdout=PIPE,
+            stderr=errors,
+            encoding="utf-8",
+            errors="replace",
         ) as process:
             reader = threading.Thread(target=self._read_output, args=(process.stdout,), daemon=True)
             reader.start()

@@ -12,6 +12,7 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, suppress
 
+from precede.checker.support.java_choice import choose_locale
 from precede.checker.support.signals import relay_signals
 from precede.checker.support.stop_reason import INTERRUPTED
 from precede.checker.support.subprocesses import PIPE, ManagedProcess
@@ -30,7 +31,7 @@ class RelayedTlc:
     def __init__(self, command: Sequence[str]) -> None:
         self._process = TlcProcess(None, None)
         self._process.output.max_printed = 0
-        self._java = ManagedProcess(command, stdin=None, stdout=PIPE, bufsize=0)
+        self._java = ManagedProcess(command, env=os.environ | choose_locale(), stdin=None, stdout=PIPE, bufsize=0)
         self._while_running = ExitStack()
         self._while_running.enter_context(self._java)
         self._while_running.enter_context(relay_signals(self._pass_signal))

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from precede.checker.support.errors import INCOMPLETE, EnvironmentProblem
 from precede.checker.support.java import Jar, find_java, supports_parallel_liveness
+from precede.checker.support.java_choice import choose_locale
 from precede.checker.support.stop_reason import time_is_up
 from precede.checker.support.subprocesses import PIPE, CompletedProcess, ManagedProcess, TimeoutExpired
 from precede.checker.support.verdicts import Verdict
@@ -193,7 +194,13 @@ class Tools:
         command = [self.java, *options, "-cp", class_path, main_class, *arguments]
         limit, deadline = self.run.time_limit, self.seconds + TOOL_SECONDS
         with ManagedProcess(
-            command, cwd=workspace.folder, stdout=PIPE, stderr=PIPE, encoding="utf-8", errors="replace"
+            command,
+            cwd=workspace.folder,
+            env=os.environ | choose_locale(),
+            stdout=PIPE,
+            stderr=PIPE,
+            encoding="utf-8",
+            errors="replace",
         ) as process:
             while self.seconds < deadline:
                 with suppress(TimeoutExpired):
