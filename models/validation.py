@@ -24,6 +24,7 @@ from typing import Any, get_args
 
 from .attribute_uses import Use, find_use, is_built_in_class, is_read_from_class
 from .interface import Channel, Load, Model, SelfMessages
+from .introspection import read_annotations, read_signature
 
 CHOICES = {"load": get_args(Load), "channel": get_args(Channel), "self_messages": get_args(SelfMessages)}
 """The attributes that take one of a few strings, with these strings. `FLAGS` take a bool, and `TEXTS` any string."""
@@ -36,7 +37,7 @@ COLLECTIONS = {"claims": (), "own_copy_modes": ("network", "at-send"), "hooks": 
 Properties = Mapping[str, tuple[str, ...]]
 """The checker's built-in properties, each with other terms by which users may ask for it."""
 METHODS = HOOKS | {
-    name: tuple(inspect.signature(member).parameters)[1:]
+    name: tuple(read_signature(member).parameters)[1:]
     for name, member in vars(Model).items()
     if inspect.isfunction(member) and not name.startswith("_")
 }
@@ -119,10 +120,7 @@ def _find_annotated_values(cls: type[Model], properties: Properties) -> Iterator
     """Yield a line for each attribute with a colon in place of `=`, such as `load: "broadcast"`."""
     known = {*NAMES, *(field.name for field in fields(cls))}
     for owner in (base for base in cls.__mro__ if not is_built_in_class(base)):
-        annotations: dict[str, Any] = {}
-        with suppress(NameError):  # since Python 3.14, they are evaluated only now
-            annotations = inspect.get_annotations(owner)
-        for name, value in annotations.items():
+        for name, value in read_annotations(owner).items():
             if name not in known or name in vars(owner):
                 continue
             if isinstance(value, str):
@@ -233,7 +231,7 @@ def _fits(attribute: str, value: Any, properties: Properties) -> bool:
 
 def _accepts(function: Callable[..., Any], arguments: Iterable[str]) -> bool:
     try:
-        inspect.signature(function).bind(*arguments)
+        read_signature(function).bind(*arguments)
     except (TypeError, ValueError):
         return False
     return True

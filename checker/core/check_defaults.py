@@ -9,11 +9,11 @@ records these options as if the user had given them.
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from precede.models.attribute_uses import is_built_in_class
+from precede.models.introspection import read_signature
 
 if TYPE_CHECKING:
     from precede.models import Model
@@ -94,5 +94,5 @@ def find_default_setting(model: Model, chosen: Sequence[str], processes: int) ->
     if default is None or processes != SETTING_PROCESSES:
         return None
     name, _, original = default.original.partition("=")
-    is_unset = name in inspect.signature(cls).parameters and name in cls.parameters() and name not in chosen
+    is_unset = name in read_signature(cls).parameters and name in cls.parameters() and name not in chosen
     return default if is_unset and str(getattr(model, name)) == original else None

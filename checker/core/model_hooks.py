@@ -11,6 +11,7 @@ import inspect
 from precede.checker.support.errors import UsageError
 from precede.models import Model
 from precede.models.attribute_uses import uses_attribute
+from precede.models.introspection import read_signature
 from precede.models.validation import HOOKS
 from .bounds import Bounds
 
@@ -56,7 +57,7 @@ def require_clear_hooks(model: Model, bounds: Bounds) -> None:
 
 def _has_parameters_of_hook(model: Model, name: str) -> bool:
     try:
-        inspect.signature(getattr(model, name)).bind(*HOOKS[name])
+        read_signature(getattr(model, name)).bind(*HOOKS[name])
     except (TypeError, ValueError):
         return False
     return True

@@ -13,7 +13,6 @@ packet.message.number < 3` may return False for a signal without getting to the 
 from __future__ import annotations
 
 import dis
-import inspect
 from collections.abc import Callable, Iterable
 from enum import Enum, auto
 from functools import partial
@@ -25,6 +24,7 @@ from precede.checker.imports.scope import Scope, job_scopes
 from precede.checker.support.errors import PropertyError, SpecificationError
 from precede.checker.support.notebook_cells import name_source
 from precede.models import Packet, Signal
+from precede.models.introspection import read_signature
 from .code.reach import Link, NamedCode
 from .loading.prints import redirect_stdout_to_stderr
 from .loading.user_code import calls_user_code, error_line, format_exception, raise_if_stop
@@ -49,7 +49,7 @@ def infer_kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset[
     """Infer the kind of a property from its parameter names; also return the parameters to pass."""
     inner, args, keywords = unwrap_partial(function)
     try:
-        signature = inspect.signature(partial(inner, *args, **keywords))
+        signature = read_signature(partial(inner, *args, **keywords))
     except ValueError:
         raise SpecificationError(f"{spec}: the partial binds arguments that its function does not take") from None
     parameters = [p for p in signature.parameters.values() if p.name not in keywords]

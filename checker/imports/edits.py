@@ -10,8 +10,8 @@ from functools import cache
 from types import FunctionType, ModuleType
 
 from . import syntax
-from .fingerprints import take_fingerprints
-from .records import LATEST, RECORDS, Record, read_file, store_record
+from .fingerprints import LAZY_IMPORT, take_fingerprints
+from .records import LATEST, RECORDS, Record, look_up, read_file, store_record
 
 CLOCK_TICK = 0.02
 """The precision of the times of files and processes, in seconds."""
@@ -139,4 +139,17 @@ def find_dropped_setting(module: ModuleType, copy: ModuleType) -> str | None:
     first = old.values if old else {}
     changed = [name for name in differing if name not in first or present[name].data != first[name].data]
     deleted = first.keys() & new.keys() - present.keys()
-    return min((*changed, *deleted), default=None)
+    resolved = {name for name in first if first[name].data is LAZY_IMPORT and _has_imported_value(module, name)}
+    return min({*changed, *deleted} - resolved, default=None)
+
+
+def _has_imported_value(module: ModuleType, variable: str) -> bool:
+    """Return whether a global has the value that an import statement gives it."""
+    record, value = RECORDS[module], vars(module).get(variable)
+    imports = syntax.list_imports(syntax.parse(record.source), record.package)
+    for name in (name for target, name in imports if target == variable):
+        home, _, member = name.rpartition(".")
+        homes = filter(None, (sys.modules.get(home), *(other for other in RECORDS if other.__name__ == home)))
+        if look_up(value, "__name__") == name or any(look_up(other, member) is value for other in homes):
+            return True
+    return False

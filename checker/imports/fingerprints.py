@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import marshal
 import re
+import types
 import zlib
 from contextlib import suppress
 from gc import get_referents
@@ -13,6 +14,7 @@ from types import CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
 ATOMS: frozenset[type] = frozenset({bool, bytes, complex, float, int, str, type(None)})
+LAZY_IMPORT = getattr(types, "LazyImportType", object())
 MAX_PARTS = 200_000
 MAX_ARRAY_BYTES = 2**24
 
@@ -45,13 +47,15 @@ def take_fingerprints(module: ModuleType) -> Fingerprints:
 
 def _select_members(namespace: Any) -> dict[str, Any]:
     """Leave out the bookkeeping of Python and of enums."""
-    members = list(namespace.items())
+    members = [(name, value) for name, value in list(namespace.items()) if not str(name).startswith("__annotate_")]
     return {
         name: value for name, value in members if type(value) is FunctionType or not re.fullmatch("_.+_", str(name))
     }
 
 
 def _take_fingerprint(root: Any, home: str) -> Fingerprint:
+    if type(root) is LAZY_IMPORT:
+        return Fingerprint(LAZY_IMPORT, repr(root))
     data: list[Any] = []
     code: list[Any] = []
     seen: dict[int, int] = {}

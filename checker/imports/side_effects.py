@@ -11,6 +11,7 @@ from functools import partial
 from types import ModuleType, SimpleNamespace
 from typing import Any
 
+from .fingerprints import LAZY_IMPORT
 from .scope import (
     Scope,
     pop_package,
@@ -36,7 +37,8 @@ def confine_changes(scope: Scope, callers: dict[str, ModuleType]) -> Iterator[No
                     scope.on_switch.append(partial(_exchange_items, container, before))
                 continue
             for key, value in list(read_table(container).items()):
-                if key not in before or before[key] is not value:
+                # The first use of a lazy import assigns too, and would tie the caller to a module of this job.
+                if key not in before or before[key] is not value or type(value) is LAZY_IMPORT:
                     scope.own_entry(container, key, before)
         scope.folders += [os.path.abspath(entry) for entry in sys.path if entry not in path]
         sys.path[:] = path

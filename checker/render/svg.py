@@ -8,10 +8,10 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterable
-from os.path import commonprefix
 from xml.sax.saxutils import escape, quoteattr
 
 from precede.checker.core.trace.values import printable
+from precede.checker.support.text import find_common_prefix
 
 FONT = "Inter, Helvetica, Arial, 'Liberation Sans', 'DejaVu Sans', sans-serif"
 MAX_NAME_LENGTH = 17
@@ -79,7 +79,7 @@ def shorten_names(names: Iterable[str]) -> dict[str, str]:
     short_names: dict[str, str] = {}
     for short, group in alike.items():
         # Keep both ends, and the part from just before the first difference. If that is not enough, keep the whole.
-        start = max(len(commonprefix(group)) - 2, 4)  # noqa: RUF071 (these are no paths)
+        start = max(len(find_common_prefix(group)) - 2, 4)
         forms = [short] if len(group) == 1 else [f"{n[:4]}…{n[start : start + 8]}…{n[-4:]}" for n in group]
         are_distinct = len(set(forms)) == len(group)
         short_names |= dict(zip(group, forms if are_distinct else group, strict=True))

@@ -20,6 +20,7 @@ from precede.checker.core.loading.named_files import run_file
 from precede.checker.core.loading.prints import redirect_stdout_to_stderr
 from precede.checker.core.loading.user_code import format_exception, format_names, raise_if_stop
 from precede.checker.support.errors import PropertyError, SpecificationError, UsageError
+from precede.models.introspection import read_signature
 from precede.models.references import split_file_reference
 from .histories import History
 
@@ -165,7 +166,7 @@ def _load_function(spec: str) -> Any:
 def _assign_roles(name: str, function: Callable[..., Any]) -> tuple[str, ...]:
     """Return the roles of a function's required parameters: by their names if those are roles, else by their number."""
     try:
-        parameters = inspect.signature(function).parameters.values()
+        parameters = read_signature(function).parameters.values()
     except (TypeError, ValueError):
         raise SpecificationError(f"the property {name} must be a function of {SIGNATURES}") from None
     names = tuple(one.name for one in parameters if one.default is one.empty and "POSITIONAL_" in one.kind.name)

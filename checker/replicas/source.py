@@ -17,6 +17,7 @@ from precede.checker.core.trace.values import printable
 from precede.checker.programs.model import DEFAULT_REPLY_TIMEOUT, Program
 from precede.checker.support.errors import UsageError
 from precede.checker.support.files import temporary_folder
+from precede.checker.support.pickling import pickle_with_code
 from precede.checker.support.shell import format_command
 from .scripts import FOLDER, assemble_script
 
@@ -98,7 +99,7 @@ def _pickle_class(replica: type) -> bytes:
     if is_ours_to_register:
         cloudpickle.register_pickle_by_value(module)
     try:
-        return bytes(cloudpickle.dumps(replica))
+        return pickle_with_code(replica, cloudpickle.Pickler)
     except Exception as error:
         raise UsageError(
             f"replica={replica.__name__} uses a global value that cannot be copied to another process "

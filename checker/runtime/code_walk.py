@@ -29,11 +29,11 @@ from typing import Any
 
 from precede.checker.imports.records import RECORDS
 from precede.models import Message, Model, Packet, Signal, Step
+from precede.models.introspection import ANNOTATION_FUNCTIONS, read_global
 from .sources import Sources, remove_comprehensions
 
 _SCALAR_TYPES = (int, str, bytes, float, NoneType)
 _LIBRARY_FOLDERS = ("site-packages", "dist-packages")
-_ANNOTATION_FUNCTIONS = ("__annotate__", "__annotate_func__")
 _UNNAMED = ""
 """The name under which a class or function is visited: it has one of its own."""
 
@@ -178,16 +178,18 @@ class CodeWalk:
     def _name_inner_functions(self, codes: list[CodeType], outer: FunctionType) -> list[tuple[str, CodeType]]:
         return [(code.co_qualname, code) for code in codes]
 
+    def _list_globals(self, function: FunctionType, codes: list[CodeType]) -> set[str]:
+        return {name for code in codes for name in _list_operands(code, self._GLOBAL_LOADS)}
+
     def _list_variables(self, function: FunctionType, codes: list[CodeType]) -> Iterator[tuple[str, Any]]:
         """Yield the globals, closure variables and default arguments that a function uses, with their names."""
         names = sorted({name for code in codes for name in code.co_names})
         # `names` has the attributes too, and `state.me` does not use a global `me`, which may differ between nodes.
-        loaded = {name for code in codes for name in _list_operands(code, self._GLOBAL_LOADS)}
-        for name in sorted(loaded):
-            value = function.__globals__.get(name)
+        for name in sorted(self._list_globals(function, codes)):
+            value = read_global(function.__globals__, name)
             if isinstance(value, ModuleType):
                 if self._is_own(value.__name__):
-                    yield from ((member, vars(value)[member]) for member in names if member in vars(value))
+                    yield from ((member, read_global(vars(value), member)) for member in names if member in vars(value))
             elif name in function.__globals__:
                 yield name, value
         for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
@@ -209,7 +211,7 @@ class PortableWalk(CodeWalk):
     _GLOBAL_LOADS = (*CodeWalk._GLOBAL_LOADS, "LOAD_FROM_DICT_OR_GLOBALS")
 
     def _visit_methods(self, cls: type, members: list[Any]) -> None:
-        annotators = {id(vars(cls).get(name)) for name in _ANNOTATION_FUNCTIONS}
+        annotators = {id(vars(cls).get(name)) for name in ANNOTATION_FUNCTIONS}
         written = [member for member in members if id(member) not in annotators and not is_dataclass_method(member)]
         super()._visit_methods(cls, written)
         for field in self._list_fields(cls):
@@ -238,7 +240,7 @@ class PortableWalk(CodeWalk):
     def _sort_by_source(self, codes: list[CodeType], outer: FunctionType) -> list[tuple[str, CodeType]]:
         """Return inner functions with their names under Python 3.11. Compilers differ in their order and number."""
         by_position = {}
-        for index, code in enumerate(each for each in codes if each.co_name not in _ANNOTATION_FUNCTIONS):
+        for index, code in enumerate(each for each in codes if each.co_name not in ANNOTATION_FUNCTIONS):
             found = self._sources.find_function(code, outer.__globals__)
             for qualname, node in found:
                 by_position[node.lineno, node.col_offset] = qualname, code
@@ -275,6 +277,13 @@ class RecompiledWalk(UserWalk):
 
     def _list_variables(self, function: FunctionType, codes: list[CodeType]) -> Iterator[tuple[str, Any]]:
         return super()._list_variables(function, list(_walk_code(self._sources.recompile(function))))
+
+
+class EagerWalk(UserWalk):
+    """Leaves out lazy imports, as releases up to 0.13 did in a process that had not used them yet."""
+
+    def _list_globals(self, function: FunctionType, codes: list[CodeType]) -> set[str]:
+        return super()._list_globals(function, codes) - self._sources.list_lazy_imports(function)
 
 
 def is_dataclass_method(member: Any) -> bool:

@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import ast
 import builtins
-import dis
 import inspect
 import operator
 import textwrap
@@ -28,9 +27,10 @@ from typing import Any
 
 from precede.models import Model
 from precede.models.attribute_uses import nested_code
+from precede.models.introspection import LAZY_IMPORT, list_instructions
 from precede.models.released import read_released_text
 from precede.models.syntax import describe_syntax
-from .code_walk import CodeWalk, PortableWalk, RecompiledWalk, UserWalk, is_dataclass_method
+from .code_walk import CodeWalk, EagerWalk, PortableWalk, RecompiledWalk, UserWalk, is_dataclass_method
 from .sources import Sources
 
 _GENERATED_REPR = "__create_fn__.<locals>.__repr__"
@@ -103,7 +103,10 @@ class ModelCode:
         classes = {each for each in imitation.definitions if isinstance(each, type)}
         generated = [_GENERATED_REPR for cls in classes if is_dataclass_method(vars(cls).get("__repr__"))]
         own = _compute_released_digest(self._walk, ast.unparse, [])
-        return {own, _compute_released_digest(imitation, _unparse_as_python_311, generated)}
+        digests = {own, _compute_released_digest(imitation, _unparse_as_python_311, generated)}
+        if LAZY_IMPORT:
+            digests |= {self._hash_walk(EagerWalk(self._model, self._sources))} - {self.digest()}
+        return digests
 
 
 class Python311Walk(PortableWalk):
@@ -128,7 +131,7 @@ class Python311Walk(PortableWalk):
 
 def _compares_identities(function: FunctionType) -> bool:
     for code in nested_code(function.__code__):
-        for previous, instruction in pairwise(dis.get_instructions(code)):
+        for previous, instruction in pairwise(list_instructions(code)):
             name = instruction.argval
             if instruction.opname == "IS_OP" and "CONST" not in previous.opname and "__old" not in previous.argrepr:
                 return True  # `__old0__` belongs to the checker's code for coverage

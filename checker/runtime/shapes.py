@@ -22,6 +22,8 @@ from types import CellType, CodeType, FunctionType, MappingProxyType, MemberDesc
 from typing import Any, NamedTuple
 from uuid import UUID
 
+from precede.models.introspection import FROZEN_DICT
+
 
 class Shape(NamedTuple):
     """`build(split(value))` is a copy of `value`. `build` raises an exception for parts that do not fit."""
@@ -126,6 +128,10 @@ def _split_proxy(proxy: MappingProxyType[Any, Any]) -> tuple[Any, ...]:
     return tuple(gc.get_referents(proxy))
 
 
+def _build_frozen_dict(parts: Sequence[Any]) -> Any:
+    return FROZEN_DICT(_pair_up(parts))
+
+
 def _wrap(wrapper: UserDict[Any, Any] | UserList[Any], data: Any) -> Any:
     """Give a wrapper its data, which its constructor would copy."""
     wrapper.data = data
@@ -162,6 +168,8 @@ STANDARD_SHAPES: dict[type, Shape] = {
     MethodType: _mutable(lambda v: (v.__func__, v.__self__), lambda p: MethodType(*p)),
     count: _mutable(_split_count, lambda p: count(*_require(p, int, int))),
     object: _mutable(lambda v: (), lambda p: object()),
+    # Before Python 3.15, an unused class keeps this place.
+    FROZEN_DICT or type("frozendict", (), {}): _immutable(lambda v: _split_dict(dict(v)), _build_frozen_dict),
 }
 """The classes of the standard library that any model may use. Their order is part of the wire format: only append."""
 

@@ -92,6 +92,13 @@ class Sources:
             self._recompiled[code.co_filename] = _compile_functions(statements, optimize=1 if __debug__ else 0)
         return self._recompiled[code.co_filename].get((code.co_qualname, code.co_firstlineno), code)
 
+    def list_lazy_imports(self, function: FunctionType) -> set[str]:
+        """Return the globals that the file of a function imports with `lazy`."""
+        statements = self._parse(function.__code__.co_filename, function.__globals__).statements
+        nodes = (node for statement in statements for node in ast.walk(statement))
+        aliases = (alias for node in nodes if getattr(node, "is_lazy", False) for alias in vars(node)["names"])
+        return {alias.asname or alias.name.partition(".")[0] for alias in aliases}
+
     def has_source(self, cls: type) -> bool:
         """Return whether the definition of a class can be found."""
         return bool(self._find_class(cls))

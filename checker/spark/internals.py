@@ -15,6 +15,7 @@ from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
 from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.pickling import pickle_with_code
 from precede.checker.support.signals import defer_interrupts
 from precede.checker.support.subprocesses import ManagedProcess, TimeoutExpired
 
@@ -148,8 +149,8 @@ def pickle_function(function: Any) -> bytes:
     with _required("send its code to the workers"):
         from pyspark import cloudpickle
 
-        dumps: Callable[[Any], bytes] = cloudpickle.dumps  # type: ignore[attr-defined,unused-ignore]
-    return dumps(function)
+        pickler = cloudpickle.CloudPickler  # type: ignore[attr-defined,unused-ignore]
+    return pickle_with_code(function, pickler)
 
 
 def drop_cached_value(broadcast: Any) -> None:

@@ -16,6 +16,7 @@ import signal
 import sys
 import threading
 import time
+import warnings
 from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -135,7 +136,9 @@ class ProcessPool:
         try:
             pipes += os.pipe()
             pipes += os.pipe()
-            pid = os.fork()
+            # Since 3.12, Python also warns of native threads, such as pytest's watchdog, which `can_fork` allows.
+            with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+                pid = os.fork()
         except OSError:
             for pipe in pipes:
                 os.close(pipe)

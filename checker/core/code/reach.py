@@ -8,7 +8,6 @@ only explanations, coverage and heuristics.
 
 from __future__ import annotations
 
-import dis
 import sys
 from collections import deque
 from collections.abc import Collection, Iterable, Iterator
@@ -19,6 +18,7 @@ from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any
 
 from precede.models import Model
+from precede.models.introspection import MAPPINGS, list_instructions, read_global
 from .bytecode import get_code, nested_code
 
 CHECKER_FOLDER = str(PurePath(__file__).parents[2])
@@ -127,7 +127,8 @@ class Walk:
     def list_named(self) -> Iterable[Link]:
         """Return the objects that are reached because some function, whichever, mentions their name."""
         for namespace in self.modules.values():
-            yield from ((f"the global {name}", namespace[name]) for name in sorted(self.names & namespace.keys()))
+            for name in sorted(self.names & namespace.keys()):
+                yield f"the global {name}", read_global(namespace, name)
 
     def run(self, roots: Iterable[Link]) -> None:
         """Visit the roots, and all that they lead to."""
@@ -183,7 +184,7 @@ class NamedCode(Walk):
             return ()
         if isinstance(value, tuple | list | set | frozenset):
             return *value, type(value)
-        if isinstance(value, dict):
+        if isinstance(value, MAPPINGS):
             return *value.keys(), *value.values()
         if isinstance(value, range):
             return value.start, value.stop
@@ -209,11 +210,11 @@ class NamedCode(Walk):
             if "super" in code.co_names:
                 self._names_after_super.setdefault(defining_class, set()).update(code.co_names)
             previous = None
-            for instruction in dis.get_instructions(code):
+            for instruction in list_instructions(code):
                 if instruction.opname == "LOAD_GLOBAL":
-                    yield function.__globals__.get(instruction.argval)
+                    yield read_global(function.__globals__, instruction.argval)
                 # The index in `__marks__[i]` is no constant of the model: precede has inserted it, to count steps.
-                elif instruction.opname.endswith(("_CONST", "_SMALL_INT")) and previous != "__marks__":
+                elif instruction.opname.endswith("_CONST") and previous != "__marks__":
                     yield instruction.argval
                 previous = instruction.argval
 

@@ -20,6 +20,7 @@ from typing import NamedTuple
 
 from ..loading.labels import instrument, parse_with_marks
 from .bytecode import get_code, nested_code
+from .grammar import find_unknown_syntax
 
 Definition = ast.FunctionDef | ast.Lambda
 Rewrite = Callable[[ast.Module], ast.AST]
@@ -31,6 +32,14 @@ class MissingSource(Exception):
 
 class ChangedSource(MissingSource):
     """The file of a function no longer compiles to the code that is loaded."""
+
+
+class UnknownSyntax(MissingSource):
+    """A function has syntax that is not in `grammar`, in this `line`. The text quotes it."""
+
+    def __init__(self, node: ast.stmt | ast.expr) -> None:
+        super().__init__(f"the syntax of `{ast.unparse(node).splitlines()[0][:60]}`")
+        self.line = node.lineno
 
 
 def read_source(function: FunctionType) -> str:
@@ -51,7 +60,9 @@ def find_definition(function: FunctionType, rewrite: Rewrite | None = None) -> D
 
     All callers with one `rewrite` get the same nodes, and must not change them.
     """
-    return _select_definition(_parse_definitions(read_source(function), rewrite), get_code(function))
+    source, code = read_source(function), get_code(function)
+    _require_known_syntax(_select_definition(_parse_definitions(source, None), code))
+    return _select_definition(_parse_definitions(source, rewrite), code)
 
 
 def list_definitions(functions: Iterable[FunctionType]) -> Iterator[tuple[FunctionType, ast.FunctionDef]]:
@@ -100,7 +111,8 @@ class EditableSources:
         tree, definitions, compiled = self._modules[id(namespace)]
         if code not in compiled:
             raise ChangedSource(code.co_name)
-        return SourceFunction(function, _select_definition(definitions, code), tree)
+        _require_known_syntax(definition := _select_definition(definitions, code))
+        return SourceFunction(function, definition, tree)
 
 
 def find_first_line(definition: Definition) -> int:
@@ -112,6 +124,12 @@ def compile_quietly(tree: ast.Module, filename: str) -> CodeType:
     """Compile a module without printing warnings."""
     with warnings.catch_warnings(action="ignore"):
         return compile(tree, filename, "exec", dont_inherit=True)
+
+
+@lru_cache(maxsize=256)
+def _require_known_syntax(definition: Definition) -> None:
+    if node := next(find_unknown_syntax(definition, definition), None):
+        raise UnknownSyntax(node)
 
 
 def _select_definition(definitions: Iterable[Definition], code: CodeType) -> Definition:

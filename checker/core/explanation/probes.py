@@ -21,6 +21,7 @@ from typing import NamedTuple, cast
 
 from precede.checker.support.notebook_cells import name_source
 from ..code.bytecode import get_code, nested_code
+from ..code.grammar import find_unknown_syntax
 from ..code.source import MissingSource, find_first_line, read_source
 
 PROBE = "__probe__"
@@ -30,6 +31,8 @@ LAMBDA = "<lambda>"
 YIELDS = (ast.Yield, ast.YieldFrom)
 COMPREHENSIONS = (ast.GeneratorExp, ast.ListComp, ast.SetComp, ast.DictComp)
 JUMPS = (ast.Return, ast.Break, ast.Continue, ast.Raise)
+NEWER_SYNTAX = {"TemplateStr", "Interpolation", "TypeAlias", *(kind.__name__ for kind in COMPREHENSIONS)}
+"""The nodes that get probes although they are not in `grammar`, as a comprehension with a star is not."""
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 
@@ -91,7 +94,7 @@ class ProbedCode(NamedTuple):
 
 
 def compile_with_probes(function: FunctionType) -> ProbedCode | None:
-    """Return a function's code with probes; None if its source is missing or has changed, or is ambiguous."""
+    """Return a function's code with probes; None if its source is missing, changed, ambiguous or too new."""
     try:
         source = read_source(function)
     except MissingSource:
@@ -137,10 +140,12 @@ def with_log(code: CodeType, log: object) -> CodeType:
 @lru_cache(maxsize=512)
 def _compile(definition: Function, code: CodeType, file: str, source: str) -> ProbedCode | None:
     """The cached part of `compile_with_probes`. Code objects compare equal whatever their `file`."""
+    if any(type(node).__name__ not in NEWER_SYNTAX for node in find_unknown_syntax(definition, definition)):
+        return None
     inserter = _ProbeInserter(Path(file).name, source)
     try:
         probed = _compile_definition(inserter.rewrite(definition), code)
-    except (SyntaxError, RecursionError):
+    except (AttributeError, RecursionError, SyntaxError, TypeError, ValueError):  # it will run without probes
         return None
     return ProbedCode(probed, inserter.sites) if probed.co_freevars == code.co_freevars else None
 
@@ -282,7 +287,7 @@ class _ProbeInserter(ast.NodeTransformer):
         if _has_yield(node):  # other code runs before it has a value
             return node
         self.depth += 1
-        inner = node if isinstance(node, ast.JoinedStr) else self._probe_operands(node)
+        inner = node if type(node).__name__ in ("JoinedStr", "TemplateStr") else self._probe_operands(node)
         self.depth -= 1
         method = "iterate" if role == "iterable" else "leave"
         method = "iterate_async" if is_async else method
@@ -315,7 +320,8 @@ class _ProbeInserter(ast.NodeTransformer):
         elif isinstance(node, COMPREHENSIONS):
             node.generators = [self._probe_clause(clause) for clause in node.generators]
             for name in ("key", "value") if isinstance(node, ast.DictComp) else ("elt",):
-                setattr(node, name, self._probe(getattr(node, name), "element"))
+                if element := getattr(node, name):  # `{**part for part in parts}` has no value
+                    setattr(node, name, self._probe(element, "element"))
         else:
             for name, part in ast.iter_fields(node):
                 if isinstance(part, list):

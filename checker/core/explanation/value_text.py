@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from os.path import commonprefix
 from types import AsyncGeneratorType, CoroutineType, FunctionType, MethodType, ModuleType
 from typing import Any
 
 from precede.checker.support.job_caches import around_all_jobs
+from precede.checker.support.text import find_common_prefix
 from precede.models import Model
 from ..model_calls.values import is_plain
 from ..trace.values import EVERY_STRUCT, encode, format_named, shorten
@@ -38,7 +38,7 @@ def shorten_middle(text: str) -> str:
 def shorten_pair(old: str, new: str, max_length: int) -> tuple[str, str]:
     """Cut two different texts to `max_length` characters each, so that their first difference stays."""
     if shorten(old, max_length) == shorten(new, max_length):
-        common = commonprefix([old, new])  # noqa: RUF071 (these are no paths)
+        common = find_common_prefix([old, new])
         context = common[-max_length // 2 :].split(" ", 1)[-1]  # it begins with a whole word
         start = len(common) - len(context)
         old, new = f"...{old[start:]}", f"...{new[start:]}"

@@ -24,6 +24,7 @@ from precede.checker.support.errors import SpecificationError, UsageError
 from precede.checker.support.shell import format_command
 from precede.models import Model
 from precede.models.catalog import CATALOG
+from precede.models.introspection import LAZY_IMPORT, read_signature
 from precede.models.references import split_file_reference
 from precede.models.validation import find_hidden_values, find_mistake
 from precede.models.wrapped import WRAPPERS, wrapped
@@ -64,6 +65,12 @@ class LoadedModel:
     def __post_init__(self) -> None:
         if self.scope:
             attach_scope(self.model, self.scope)
+        if LAZY_IMPORT and not self.built_in:
+            from ..model_calls.hidden_state import find_variables  # that package imports this one
+
+            # This carries out the lazy imports that the model names, so that every analysis and digest sees them.
+            with enter_scope(self.scope), redirect_stdout_to_stderr():
+                find_variables(self.model)
 
     @property
     def parameters(self) -> tuple[str, ...]:
@@ -228,7 +235,7 @@ def _check_class(cls: type[Model], path: str) -> None:
             raise SpecificationError(f"{where} does not define {method}: write `{expected_def}`")
         if not inspect.isfunction(function):
             raise SpecificationError(f"{where}.{method} is not a plain method: write `{expected_def}`")
-        signature = inspect.signature(function)
+        signature = read_signature(function)
         try:
             signature.bind(None, *parameters)
         except TypeError:

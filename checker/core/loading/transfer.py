@@ -22,12 +22,13 @@ from typing import Any, NamedTuple
 import cloudpickle
 
 from precede.checker.imports.scope import enter_scope, switch_scope
+from precede.checker.support.pickling import DeferredValues
 from ..code.reach import CACHED_FUNCTION, is_standard_module, is_user_module
 from ..shapes import _Reference
 from .named_files import attach_scope, find_scope
 
 
-class _ModelPickler(cloudpickle.Pickler):  # type: ignore[misc]
+class _ModelPickler(DeferredValues, cloudpickle.Pickler):  # type: ignore[misc]
     """Adds what cloudpickle lacks: slots, which are part of a state's identity, and the caches of `functools`."""
 
     def reducer_override(self, value: Any) -> Any:

@@ -31,6 +31,7 @@ from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from precede.models import Model
+from precede.models.introspection import ANNOTATION_FUNCTIONS, MAPPINGS
 from ..code.classes import is_bookkeeping, slots_of
 from ..code.reach import (
     CACHED_FUNCTION,
@@ -320,6 +321,8 @@ class _VariableFinder(Walk):
         members = vars(cls)
         yield from link_each(cls.__bases__)
         for name, member in members.items():
+            if name in ANNOTATION_FUNCTIONS:
+                continue
             is_generated = (name.startswith("__") and name.endswith("__")) or is_bookkeeping(cls, name)
             if not is_generated or (type(member) is FunctionType and member.__code__.co_filename != "<string>"):
                 yield f"{cls.__name__}.{name}", member
@@ -341,8 +344,10 @@ class _VariableFinder(Walk):
             self.variables.append(variable)
             items = variable.read()
             yield from link_each(items.values() if isinstance(items, dict) else items, path)
-        if isinstance(value, dict | list | set | deque | tuple | frozenset):
-            yield from link_each(value.values() if isinstance(value, dict) else value, path)
+        if isinstance(value, MAPPINGS):
+            yield from link_each(value.values(), path)
+        elif isinstance(value, list | set | deque | tuple | frozenset):
+            yield from link_each(value, path)
 
     def _visit_attributes(self, path: str, value: Any) -> Iterator[Link]:
         """Add the attributes and `__slots__` of a user's object as variables, and yield their values and its class."""

@@ -21,8 +21,6 @@ from ..shapes import _REFERENCE
 
 Value = TypeVar("Value")
 
-_SMALL_INTEGERS = range(-5, 257)
-"""CPython has only one object for each of these."""
 _PLAIN_DATA = (str, bytes, int, float, tuple, frozenset)
 """A network carries these by value, even if they are constants of the model."""
 
@@ -89,7 +87,7 @@ def _is_unique(value: Any) -> bool:
     """Return whether no other object can stand for `value`: it is None, a class, an enum member or the like."""
     kind = type(value)
     if kind is int:
-        return value in _SMALL_INTEGERS
+        return value + 1 - 1 is value  # which integers are cached depends on the version
     if kind is str or kind is bytes:
         return len(value) < 2
     if kind is tuple or kind is frozenset:

@@ -23,6 +23,7 @@ from types import BuiltinFunctionType, CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
 from precede.models import Model
+from precede.models.introspection import list_instructions
 from ..code.bytecode import get_code, nested_code
 from ..code.reach import get_package, is_library_module, is_user_module
 from ..identity import ATOMIC_TYPES, shape_of
@@ -104,7 +105,7 @@ def _user_code(model: Model, variables: Variables) -> Iterator[tuple[FunctionTyp
     for _, function in variables.values():
         if isinstance(function, FunctionType) and is_user_module(module_name(function), model):
             for code in nested_code(get_code(function)):
-                yield function, code, [one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG"]
+                yield function, code, [one for one in list_instructions(code) if one.opname != "EXTENDED_ARG"]
 
 
 def _load_global(function: FunctionType, instruction: dis.Instruction) -> Any:
@@ -129,8 +130,7 @@ def _right_operand(model: Model, function: FunctionType, instructions: Sequence[
             return owner[previous.argval]
         member = inspect.getattr_static(owner, previous.argval, _UNKNOWN)
         return _UNKNOWN if hasattr(type(member), "__get__") else member  # a property or a field may give anything
-    is_constant = previous.opname in ("LOAD_CONST", "LOAD_COMMON_CONSTANT")
-    return previous.argval if is_constant else _load_global(function, previous)
+    return previous.argval if previous.opname == "LOAD_CONST" else _load_global(function, previous)
 
 
 def _keeps_identity(value: Any) -> bool:

@@ -163,7 +163,8 @@ def is_refusal(replica_class, error):
 
 def list_parameters(function):
     """Return the parameters of a function that take positional arguments."""
-    return [one for one in inspect.signature(function).parameters.values() if "POSITIONAL" in one.kind.name]
+    as_text = {"annotation_format": 4} if sys.version_info >= (3, 14) else {}  # an annotation may name nothing
+    return [one for one in inspect.signature(function, **as_text).parameters.values() if "POSITIONAL" in one.kind.name]
 
 
 def takes_pick(function):

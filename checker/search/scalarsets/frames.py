@@ -12,7 +12,7 @@ from types import FunctionType
 from typing import Any, NamedTuple
 
 from precede.checker.core.code.classes import MISSING
-from precede.checker.core.code.source import MissingSource, find_definition
+from precede.checker.core.code.source import MissingSource, UnknownSyntax, find_definition
 from .sorts import NOTHING, NotEstablished, Sort, sort_of
 
 Variables = dict[str, Sort]
@@ -93,6 +93,8 @@ def find_plain_definition(function: FunctionType) -> ast.FunctionDef:
     """Return the syntax tree of a function that has fixed parameters, and assigns only its own variables."""
     try:
         node = find_definition(function)
+    except UnknownSyntax as syntax:
+        raise NotEstablished(f"{syntax} is not analysed") from None
     except MissingSource:
         raise NotEstablished(f"the source of {function.__name__} is not available") from None
     is_special = function.__code__.co_flags & (CO_VARARGS | CO_VARKEYWORDS | CO_COROUTINE | CO_ASYNC_GENERATOR)

@@ -63,7 +63,10 @@ def compile_with_probes(reachable: ReachableObjects, effects: Effects) -> list[t
         old = source.function.__code__
         if id(source.module) not in compiled:
             tree = ast.fix_missing_locations(_ApplyEdits(edits).visit(source.module))
-            compiled[id(source.module)] = [*nested_code(compile_quietly(tree, old.co_filename))]
+            try:
+                compiled[id(source.module)] = [*nested_code(compile_quietly(tree, old.co_filename))]
+            except (SyntaxError, TypeError, ValueError):
+                raise NotAnalysable(f"syntax in {old.co_filename} that cannot be instrumented") from None
         # Find the function's new code among all the code of its module.
         place = old.co_qualname, old.co_firstlineno, old.co_freevars
         found = [c for c in compiled[id(source.module)] if (c.co_qualname, c.co_firstlineno, c.co_freevars) == place]

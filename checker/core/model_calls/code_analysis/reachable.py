@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from enum import Enum
 from functools import cached_property
 from inspect import unwrap
+from os.path import basename
 from types import (
     BuiltinFunctionType,
     FunctionType,
@@ -40,7 +41,7 @@ from ...code.reach import (
     may_be_model_module,
     read_closure,
 )
-from ...code.source import EditableSources, MissingSource, SourceFunction
+from ...code.source import EditableSources, MissingSource, SourceFunction, UnknownSyntax
 from ..values import SCALAR_TYPES
 
 PURE_MODULES = frozenset({
@@ -201,6 +202,8 @@ class ReachableObjects(Walk):
             raise NotAnalysable(function.__name__)
         try:
             self.functions.append(self._sources.find(function))
+        except UnknownSyntax as syntax:
+            raise NotAnalysable(f"{syntax} ({basename(code.co_filename)}:{syntax.line})") from None
         except MissingSource:
             raise NotAnalysable(f"the source of {function.__name__}") from None
         self.namespaces |= {id(namespace): namespace, id(vars(function)): vars(function)}

@@ -18,6 +18,8 @@ from itertools import takewhile
 from types import CodeType, FrameType
 from typing import Any, NamedTuple
 
+from precede.models.introspection import list_instructions
+
 TraceFunction = Callable[[FrameType, str, object], Any]
 _NO_OPERAND = frozenset({"COPY", "TO_BOOL", "EXTENDED_ARG", "NOP", "NOT_TAKEN"})
 """The instructions that some versions of Python put between a test and its jump."""
@@ -129,7 +131,7 @@ def _record_branches(
 
 def read_jumps(code: CodeType, constants: set[str]) -> dict[int, Jump]:
     """Return the conditional jumps by offset. `constants` are the local variables with one value in all calls."""
-    instructions = list(dis.get_instructions(code))
+    instructions = list(list_instructions(code))
     constants = constants | _find_constant_variables(instructions, constants)
     jumps = {}
     for i, one in enumerate(instructions):

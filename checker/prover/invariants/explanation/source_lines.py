@@ -7,7 +7,6 @@ through an alias of another name. The report therefore quotes each line that it 
 from __future__ import annotations
 
 import ast
-import dis
 import inspect
 import linecache
 import re
@@ -18,6 +17,7 @@ from typing import Any, NamedTuple
 from precede.checker.core.code.source import find_first_line, list_definitions
 from precede.checker.support.notebook_cells import name_source
 from precede.models import Model
+from precede.models.introspection import list_instructions
 from ...long_runs.model_code import MAX_BITS, ModelCode
 
 Location = tuple[str, int]
@@ -106,13 +106,13 @@ class ModelSource:
         """Yield the line and magnitude of each integer literal, global, or attribute of the model that is loaded."""
         methods = (method for kind in reversed(type(self._model).__mro__) for method in vars(kind).values())
         namespace = {name: value for method in methods for name, value in getattr(method, "__globals__", {}).items()}
-        for instruction in dis.get_instructions(code):
+        for instruction in list_instructions(code):
             value = instruction.argval
             if instruction.opname == "LOAD_GLOBAL":
                 value = namespace.get(value)
             elif instruction.opname == "LOAD_ATTR":
                 value = inspect.getattr_static(self._model, value, None)
-            elif not instruction.opname.endswith(("_CONST", "_SMALL_INT")):
+            elif not instruction.opname.endswith("_CONST"):
                 continue
             if isinstance(value, CodeType):
                 yield from self._list_integers(value)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gc
-import inspect
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -16,6 +15,7 @@ from precede.checker.core.result import SendEvent
 from precede.checker.core.semantics import StepTaken
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Model, Packet
+from precede.models.introspection import read_signature
 from ...trusted.symexec.translation.handlers import SymbolicProtocol
 from ..base.sampling import sized_bounds
 from ..network.observer import Observer
@@ -87,7 +87,7 @@ def observe_runs(problem: Problem) -> Observations:
 
 def name_parameters(model: Model) -> list[str]:
     """Return what `receive` calls the state and the packet."""
-    names = list(inspect.signature(model.receive).parameters)
+    names = list(read_signature(model.receive).parameters)
     return names if len(names) == 2 else ["state", "packet"]
 
 

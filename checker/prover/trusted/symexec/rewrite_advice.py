@@ -7,11 +7,16 @@ import sys
 from enum import EnumType
 from typing import Any
 
-from .errors import Unsupported, UnsupportedName, UnsupportedWhile
+from .errors import NOT_COVERED, Unsupported, UnsupportedName, UnsupportedWhile
 from .values import describe
 
 NOT_RAISED = "the error is not raised"
 """The description of the proof obligation that a `raise` statement is never reached."""
+REPLACEMENTS = {
+    "frozendict": "use `dict` in its place",
+    "copy.replace": "use `dataclasses.replace` for a dataclass",
+}
+"""Advice for the newer spellings of functions that are translated."""
 
 
 def unsupported_call(function: Any) -> Unsupported:
@@ -24,7 +29,7 @@ def unsupported_call(function: Any) -> Unsupported:
     module = "numpy" if module.startswith("numpy") else module
     is_symbolic = module.startswith("precede.checker.")  # `name` is then a description, such as "a number"
     qualified = name if module == "builtins" or is_symbolic else f"{module}.{name}"
-    return UnsupportedName(f"{qualified} is called")
+    return UnsupportedName(f"{qualified} is called", REPLACEMENTS.get(qualified, NOT_COVERED))
 
 
 def _library_bases(kind: type) -> list[type]:
@@ -37,7 +42,8 @@ def _library_bases(kind: type) -> list[type]:
 
 def unsupported_constant(value: Any) -> Unsupported:
     """Return the error for a global, or a literal, whose type has no translation."""
-    return UnsupportedName(f"a constant of type {type(value).__name__} is used")
+    name = type(value).__name__
+    return UnsupportedName(f"a constant of type {name} is used", REPLACEMENTS.get(name, NOT_COVERED))
 
 
 def unsupported_declaration(node: ast.Global | ast.Nonlocal) -> Unsupported:

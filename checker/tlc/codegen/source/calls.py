@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import logging
 import operator
 import sys
@@ -16,6 +15,7 @@ from typing import Any, Generic, Protocol, get_origin, is_typeddict
 from precede.checker.core.code.declared_fields import NO_DEFAULT, declared_fields, declares_fields
 from precede.checker.core.code.reach import is_library_module
 from precede.models import Packet, Signal, Step
+from precede.models.introspection import read_signature
 from . import operators
 from . import syntax as tla
 from .attributes import Closure, Method, get_attribute, to_static
@@ -143,7 +143,7 @@ def _fill_declared_fields(context: Context, cls: type, given: Mapping[Any, Value
 
 def _bind(cls: type, args: Sequence[Value], keywords: Mapping[str, Value]) -> dict[Any, Value]:
     try:
-        return dict(inspect.signature(cls).bind(*args, **keywords).arguments)
+        return dict(read_signature(cls).bind(*args, **keywords).arguments)
     except TypeError as error:
         raise Untranslatable(f"{cls.__name__} gets wrong arguments ({error})", "correct the call") from None
 

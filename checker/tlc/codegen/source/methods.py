@@ -6,13 +6,13 @@ which gives `queue` the new value `Tail(queue)`, and returns the `Value` of its 
 
 from __future__ import annotations
 
-import inspect
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial, partialmethod, reduce
 from typing import Any
 
+from precede.models.introspection import read_signature
 from . import library, operators
 from . import syntax as tla
 from .containers import collect, forget_names, get_all_fields, to_position
@@ -38,7 +38,7 @@ from .values import (
 def invoke(name: str, translate: Callable[..., Value | None], /, *args: Any, **keywords: Value) -> Value:
     """Call the translation of a library function, or refuse arguments that it does not know."""
     try:
-        inspect.signature(translate).bind(*args, **keywords)
+        read_signature(translate).bind(*args, **keywords)
     except TypeError:
         raise Untranslatable(f"{name} is not translated with these arguments") from None
     return translate(*args, **keywords) or NO_VALUE

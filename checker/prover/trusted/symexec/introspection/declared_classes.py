@@ -15,6 +15,7 @@ from typing import Any
 from precede.checker.core.code.classes import is_descriptor, is_tuple_field, list_declared_fields, user_method
 from precede.checker.core.code.declared_fields import has_generated_order, is_attrs_class, is_frozen
 from precede.checker.core.code.provenance import is_attrs_method
+from precede.models.introspection import read_signature
 from ..errors import Unsupported
 
 COMPARISONS: dict[Any, str] = {
@@ -50,7 +51,7 @@ def _has_plain_options(kind: Any) -> bool:
 def _has_plain_dataclass_constructor(kind: Any) -> bool:
     """Return whether the constructor is generated, and takes exactly the fields without `init=False`."""
     arguments = {field.name for field in dataclasses.fields(kind) if field.init}
-    return not user_method(kind, "__init__") and arguments == inspect.signature(kind).parameters.keys()
+    return not user_method(kind, "__init__") and arguments == read_signature(kind).parameters.keys()
 
 
 def _has_own_comparison(kind: type) -> bool:
@@ -88,7 +89,7 @@ def _has_plain_attrs_constructor(kind: Any) -> bool:
 
 def check_named_tuple(kind: Any) -> None:
     """Raise Unsupported unless the constructor takes exactly the fields, and each field reads its own position."""
-    if tuple(inspect.signature(kind).parameters) != kind._fields:
+    if tuple(read_signature(kind).parameters) != kind._fields:
         raise Unsupported(f"{kind.__name__} is no plain named tuple")
     for index, name in enumerate(kind._fields):
         if not is_tuple_field(inspect.getattr_static(kind, name, None), index):

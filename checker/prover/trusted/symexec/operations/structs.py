@@ -9,7 +9,6 @@ has generated is imitated.
 
 from __future__ import annotations
 
-import inspect
 from typing import Any
 
 from precede.checker.core.code.classes import user_method
@@ -21,6 +20,7 @@ from precede.checker.core.code.declared_fields import (
     is_attrs_class,
 )
 from precede.models import Step
+from precede.models.introspection import read_signature
 from .. import values as sym
 from ..errors import Unsupported
 from ..evaluator import Evaluator
@@ -81,7 +81,7 @@ def _generated_fields(
         return bind_arguments(lambda: None, kind.__name__, args, keywords)
     arguments = bind_arguments(kind, kind.__name__, args, keywords)
     if issubclass(kind, tuple):
-        parameters = inspect.signature(kind).parameters.items()
+        parameters = read_signature(kind).parameters.items()
         return {name: arguments[name] if name in arguments else to_symbolic(x.default) for name, x in parameters}
     values: dict[str, Value] = {}
     for field in declared_fields(kind):
@@ -100,7 +100,7 @@ def _field_default(evaluator: Evaluator, kind: Any, field: DeclaredField) -> Val
     `field.argument` is the name of its parameter in the constructor, or None if it has `init=False`.
     """
     if field.factory is NO_DEFAULT:
-        default = inspect.signature(kind).parameters[field.argument].default if field.argument else field.default
+        default = read_signature(kind).parameters[field.argument].default if field.argument else field.default
         return to_symbolic(default)
     # A dataclass's constructor holds its factories in its closure. If this one is missing there, the declaration was
     # changed later, and Python would call another function.
@@ -151,6 +151,6 @@ def bind_arguments(function: Any, name: str, args: list[Value], keywords: dict[s
     if any(isinstance(arg, StarArgument) for arg in args):
         raise Unsupported(f"{name} gets an unknown number of arguments")
     try:
-        return dict(inspect.signature(function).bind(*args, **keywords).arguments)
+        return dict(read_signature(function).bind(*args, **keywords).arguments)
     except TypeError as error:
         raise Unsupported(f"{name} is called with arguments that are not understood ({error})") from None
