@@ -1,6 +1,8 @@
-"""precede works with the lowest versions that pyproject.toml allows, and with the newest on the newest Python."""
+"""precede works with the lowest versions that pyproject.toml allows, with the newest, and on each declared Python."""
 
+import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -27,17 +29,8 @@ COMMANDS = {
     "explore rst --sends 2 --out tables": 0,
 }
 """Commands with their exit codes."""
-INTROSPECTION_TESTS = (
-    "core/test_model_validation.py",
-    "core/test_protocols.py",
-    "core/test_single_calls.py",
-    "output/viewer/test_histories.py",
-    "programs/test_state_reading.py::test_only_known_versions_of_python_give_a_digest",
-    "prover/test_implicit_calls.py",
-    "prover/test_translation_soundness.py",
-    "search/scalarsets/test_favoured_processes.py",
-)
-"""The tests of code that inspects classes, bytecode and memory, which change with each version of Python."""
+VERSIONS = re.findall(r"Python :: (3\.\d+)", " ".join(PROJECT["classifiers"]))
+needs_micromamba = pytest.mark.skipif(not shutil.which("micromamba"), reason="needs micromamba, which installs Python")
 
 
 def requirements(lines):
@@ -52,6 +45,12 @@ def output(*command, cwd, code=0):
     ended = subprocess.run(command, cwd=cwd, env=environment, capture_output=True, text=True)
     assert ended.returncode == code, f"{command}: {ended.stdout}{ended.stderr}"
     return ended.stdout
+
+
+def install_python(folder, package):
+    """Install a Python into `folder`/environment."""
+    channel = ("--override-channels", "--channel", "conda-forge")
+    output("micromamba", "create", "--yes", "--prefix", folder / "environment", *channel, package, "pip", cwd=folder)
 
 
 def install_and_use(folder, pins=()):
@@ -91,17 +90,33 @@ def test_the_lowest_versions_work(tmp_path):
 
 @pytest.mark.external
 @pytest.mark.release_only
-@pytest.mark.skipif(not shutil.which("micromamba"), reason="needs micromamba, which installs the newest Python")
+@needs_micromamba
 def test_the_newest_versions_work_on_the_newest_python(tmp_path):
-    channel = ("--override-channels", "--channel", "conda-forge")
-    output(
-        "micromamba", "create", "--yes", "--prefix", tmp_path / "environment", *channel, "python", "pip", cwd=tmp_path
-    )
+    install_python(tmp_path, "python")
     install_and_use(tmp_path)
-    python = tmp_path / "environment/bin/python"
-    output(python, "-m", "pip", "install", "pytest-xdist", "hypothesis", "jsonschema", "attrs", cwd=tmp_path)
-    files = [ROOT / "tests" / name for name in INTROSPECTION_TESTS]
-    output(python, "-m", "pytest", "-n0", "-p", "no:cacheprovider", *files, cwd=tmp_path)
+
+
+@pytest.mark.external
+@pytest.mark.release_only
+@needs_micromamba
+@pytest.mark.parametrize("version", VERSIONS)
+def test_the_tests_of_the_readme_pass_under_a_path_with_a_space(version, tmp_path):
+    install_python(tmp_path, f"python={version}")
+    clone = tmp_path / "My Projects/precede"
+    output("git", "clone", ROOT, clone, cwd=tmp_path)
+    command = re.search(r"^.*\.venv/bin/pytest$", (ROOT / "README.md").read_text("utf-8"), re.MULTILINE)[0]
+    variables = {name: value for name, value in os.environ.items() if not re.match("PYTHON|PYTEST|PRECEDE_TEST", name)}
+    variables["PATH"] = f"{tmp_path}/environment/bin:{os.environ['PATH']}"
+    subprocess.run(["sh", "-c", command], cwd=clone, env=variables, check=True)
+    long_tests = [clone / ".venv/bin/pytest", "-m", "sweep", "tests/python_versions"]
+    subprocess.run(long_tests, cwd=clone, env=variables, check=True)
+    assert output(clone / ".venv/bin/python", "--version", cwd=tmp_path).startswith(f"Python {version}.")
+    shutil.rmtree(clone)  # more than a gigabyte
+
+
+def test_the_workflow_tries_each_declared_version_of_python():
+    assert PROJECT["requires-python"] == f">={VERSIONS[0]}"
+    assert f"python: {json.dumps(VERSIONS)}" in (ROOT / ".github/workflows/ci.yml").read_text()
 
 
 @pytest.mark.external

@@ -16,6 +16,7 @@ from tests.common.support.java import needs_java
 
 CASES = Path(__file__).parent / "cases"
 SILENT = "vacuous/silent.py:Silent"
+MUTE = shlex.quote(shlex.join([sys.executable, "vacuous/mute.py"]))
 NOTHING = "nothing was checked"
 
 
@@ -32,7 +33,7 @@ QUESTIONS = {
     "check null --dests unicast --sends-per-process 1 --property CausalOrder": "the only unicast of a process",
     "check null --dests unicast --property TotalOrder": "no two processes ever delivered the same two",
     "check rst --engine z3 --steps 2 --property CausalOrder": NOTHING,
-    f"check --program '{sys.executable} vacuous/mute.py' --sends 2 --property CausalOrder": NOTHING,
+    f"check --program {MUTE} --sends 2 --property CausalOrder": NOTHING,
     "check --replica vacuous/idle.py:Idle": NOTHING,
     "assumptions --replica vacuous/idle.py:Idle": NOTHING,
     f"explore {SILENT} --out explored": NOTHING,
@@ -51,7 +52,7 @@ WITHOUT_VERDICT = {"demo", "list", "node", "trace", "step", "teach", "bench", "q
 
 
 def name_case(command):
-    return command.replace(sys.executable, "python")
+    return command.replace(MUTE, "'python vacuous/mute.py'")
 
 
 def find_verdicts(document):

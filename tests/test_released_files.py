@@ -2,6 +2,7 @@
 
 import json
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -75,7 +76,11 @@ def test_every_command_keeps_its_flags():
 
 @pytest.mark.parametrize(
     "arguments",
-    [["trace.json"], ["restart-trace.json"], ["program-trace.json", "--program", f"{sys.executable} eager.py"]],
+    [
+        ["trace.json"],
+        ["restart-trace.json"],
+        ["program-trace.json", "--program", shlex.join([sys.executable, "eager.py"])],
+    ],
 )
 def test_a_trace_replays_to_its_violation(arguments, capsys):
     assert run(["trace", "replay", *arguments]) == 0

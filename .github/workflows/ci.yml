@@ -39,6 +39,27 @@ jobs:
           restore-keys: gallery-
       - run: .ci/run
 
+  versions:
+    name: The README's tests on Python ${{ matrix.python }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.11", "3.12", "3.13", "3.14", "3.15"]
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          path: My Projects/precede
+      - uses: actions/setup-python@v7
+        with:
+          python-version: ${{ matrix.python }}
+      - working-directory: My Projects/precede
+        run: |
+          test_command=$(grep -m 1 '\.venv/bin/pytest$' README.md)
+          sh -c "$test_command"
+          .venv/bin/pytest -m sweep tests/python_versions
+
   sweep:
     name: Sweep, shard ${{ matrix.shard }} of 6
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

@@ -7,6 +7,7 @@ reading, such as RST-1c, is one interpretation of an ambiguous step of a paper; 
 import json
 import os
 import re
+import shlex
 import subprocess
 import sys
 import tomllib
@@ -202,7 +203,7 @@ def test_pipes_get_no_colour_and_no_progress():
 
 
 def test_a_broken_pipe_is_quiet():
-    command = f"{sys.executable} -m precede.checker.cli list | true"
+    command = f"{shlex.quote(sys.executable)} -m precede.checker.cli list | true"
     done = subprocess.run(["bash", "-c", f"{command}; exit ${{PIPESTATUS[0]}}"], capture_output=True, text=True)
     assert (done.stderr, done.returncode) == ("", 141)
 

@@ -5,6 +5,7 @@ Results that are already computed must still be printed and written.
 
 import json
 import os
+import shlex
 import signal
 import subprocess
 import sys
@@ -76,9 +77,8 @@ def test_a_trace_that_cannot_be_written_leaves_the_result_and_the_json(capsys, t
 
 
 def test_trace_and_json_are_written_despite_a_broken_pipe(tmp_path):
-    command = (
-        f"{sys.executable} -m precede.checker.cli {' '.join(VIOLATING_CHECK)} --trace t.json --json found.json | true"
-    )
+    command = f"{shlex.quote(sys.executable)} -m precede.checker.cli {' '.join(VIOLATING_CHECK)} "
+    command += "--trace t.json --json found.json | true"
     done = subprocess.run(["bash", "-c", command], cwd=tmp_path, capture_output=True, text=True)
     assert done.stderr == ""
     assert {path.name for path in tmp_path.iterdir()} == {"t.json", "found.json"}
@@ -127,7 +127,7 @@ def test_without_a_command_the_help_is_printed_as_it_is(capsys, arguments):
 @pytest.mark.slow
 @pytest.mark.parametrize(("closed", "arguments", "code"), [(1, "list", 0), (1, "nonsense", 2), (2, "nonsense", 2)])
 def test_a_closed_stream_is_no_bug(closed, arguments, code):
-    command = f"{sys.executable} -m precede.checker.cli {arguments} {closed}>&-"
+    command = f"{shlex.quote(sys.executable)} -m precede.checker.cli {arguments} {closed}>&-"
     done = subprocess.run(["bash", "-c", command], capture_output=True, text=True)
     assert done.returncode == code and "Traceback" not in done.stderr and "bug" not in done.stderr
 

@@ -288,7 +288,7 @@ def inputs(tmp_path_factory):
 @pytest.mark.parametrize(
     "mode",
     [
-        pytest.param(mode, id=mode.line.replace(sys.executable, "python"), marks=marks)
+        pytest.param(mode, id=mode.line.replace(shlex.quote(PROGRAM), "'python eager.py'"), marks=marks)
         for modes, marks in ((QUICK_MODES, ()), (SLOW_MODES, pytest.mark.slow), (JAVA_MODES, pytest.mark.external))
         for mode in modes
     ],

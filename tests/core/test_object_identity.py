@@ -42,7 +42,7 @@ HEADERS = {
     "named tuple": Named,
     "frozen dataclass": Frozen,
     "string": lambda n: f"m{n}",
-    "integer": lambda n: n + 1000,
+    "integer": lambda n: n + 1_000_000,
     "float": lambda n: n / 2,
 }
 

@@ -13,6 +13,7 @@ import pytest
 from precede.checker.api.proof import Theorem
 from precede.checker.support import formats
 from precede.models import Joint, Message, Model, Packet, Signal, Step
+from precede.models.introspection import read_annotations
 from tests.common.support.manuals import extract_files
 from tests.common.support.one_page import CLASS_NAMES, ROOT
 from tests.test_tutorial import BLOCKS, files_before
@@ -108,7 +109,7 @@ def test_a_type_checker_accepts_every_model_of_the_manual_and_finds_each_slip(fi
 
 
 def test_type_checkers_know_every_json_field_as_an_attribute_of_a_result():
-    declared = {name for cls in Theorem.__mro__ for name in (*vars(cls), *vars(cls).get("__annotations__", ()))}
+    declared = {name for cls in Theorem.__mro__ for name in (*vars(cls), *read_annotations(cls))}
     for name in ("RESULT", "SEEK", "SIZES", "SILENCE", "BOUNDED", "EXPLORATION", "THEOREM"):
         assert set(filter(str.isidentifier, getattr(formats, name).fields)) - declared == set(), name
 

@@ -168,11 +168,11 @@ def test_run_shows_a_message_overtaking_its_cause(capsys, tmp_path):
 @pytest.mark.parametrize(
     "arguments",
     ["sa --set K=3 --processes 4", "gk", "cykas", "serialised-broadcast", "bss-groups --set groups=1,2;2,3;1,2,3",
-     "jang --reading J-3a --size 5000", f"{runnable_models.__file__}:Broker"],
-    ids=lambda arguments: arguments.split()[0].rpartition(":")[2],
+     "jang --reading J-3a --size 5000", shlex.quote(f"{runnable_models.__file__}:Broker")],
+    ids=lambda arguments: shlex.split(arguments)[0].rpartition(":")[2],
 )  # fmt: skip
 def test_run_takes_other_models_with_their_options(arguments, capsys):
-    assert run_for_json(capsys, "run", *arguments.split(), "--questions", "20", "--delay", "0.002")[0] == 0
+    assert run_for_json(capsys, "run", *shlex.split(arguments), "--questions", "20", "--delay", "0.002")[0] == 0
 
 
 @pytest.mark.slow

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -38,7 +39,7 @@ from precede.checker.support.portable import free_memory, processor_seconds
 from precede.checker.support.progress import Progress
 
 GIB = 2**30
-NODE = f"{sys.executable} {Path(programs.__file__).parent / 'examples' / 'node.py'}"
+NODE = shlex.join([sys.executable, str(Path(programs.__file__).parent / "examples" / "node.py")])
 COUNTS = {
     "rst, global states": [25, 484, 8757, 156_000, 2_789_328, 50_456_316],
     "rst, pairs": [12, 192, 2040, 17_196, 123_492, 787_476],
