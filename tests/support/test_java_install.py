@@ -78,7 +78,9 @@ class Handler(BaseHTTPRequestHandler):
             self.wfile.write(self.server.files.get(name, b""))
 
     def do_HEAD(self):
-        self.send_response_only(200 if self.path.removeprefix("/mirror/noarch/") in self.server.files else 404)
+        content = self.server.files.get(self.path.removeprefix("/mirror/noarch/"), b"")
+        self.send_response_only(200 if content else 404)
+        self.send_header("Content-Length", str(len(content)))
         self.end_headers()
 
 
