@@ -104,7 +104,6 @@ REFUSED = [
     (f"{SEEN}{ENUM} @property\n def value(self): return SEEN.pop()", "E.A.value", "attribute A"),
     (f"{ENUM} __len__ = str.__len__", "not E.A", "attribute A"),
     (f"{SEEN}{TAG}import enum\nclass E(enum.Enum): A = Tag(1)", "repr(E.A)", "a global"),
-    (f"{SEEN}class C:\n def __class_getitem__(cls, x): SEEN.append(1)", "def g(x: C[int]): pass", "the type"),
     (f"{BOX} @property\n def y(self): {GROWS} int\nc = C()", "set[c.y]()", "cannot be evaluated"),
     (f"{SEEN}{LOG}{TAG}", "try: {Tag(i): 1}[Tag(j)]\nexcept KeyError: log.exception('')", "an exception is formatted"),
     (f"{SEEN}{TAG}", "L = []\ntry: raise ValueError(L)\nexcept ValueError as e: L.append(Tag(1)); str(e)",
@@ -171,6 +170,10 @@ REFUSED = [
     ("", "print('-' * 40)", "a string is repeated"),
     ("", "type(Pair(i, t)).__name__", "the class of an object is looked up"),
 ]  # fmt: skip
+if sys.version_info < (3, 14):  # later versions do not evaluate this annotation
+    REFUSED.append(
+        (f"{SEEN}class C:\n def __class_getitem__(cls, x): SEEN.append(1)", "def g(x: C[int]): pass", "the type")
+    )
 
 
 @pytest.mark.parametrize(("definitions", "body", "message"), REFUSED, ids=range(len(REFUSED)))

@@ -6,6 +6,7 @@ exclude an exception.
 """
 
 import runpy
+import sys
 import textwrap
 from functools import lru_cache
 from pathlib import Path
@@ -103,7 +104,6 @@ REFUSED = {
     "return isinstance(i, [int])": "is tested",
     "return isinstance(V, tuple[int])": "is tested",
     "return tuple[Undefined](V)": "cannot be evaluated",
-    "def g(x: Undefined): pass": "cannot be evaluated",
     "print(i, sep=1)": "is no string",
     "return len(V)\nimport len": "len may have no value",
     "return list(x async for x in V)": "asynchronous",
@@ -118,6 +118,8 @@ REFUSED = {
     "if t > 255: V.__name__": "attribute __name__",
 }
 """Snippets that must be refused, each with a pattern of the error message."""
+if sys.version_info < (3, 14):  # later versions do not evaluate this annotation
+    REFUSED["def g(x: Undefined): pass"] = "cannot be evaluated"
 RAISING = [
     "return sorted(Record(k) for k in D)",
     "return sorted([i, None if t > 0 else j])",

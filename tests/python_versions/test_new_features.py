@@ -111,6 +111,12 @@ def test_the_annotations_of_methods_and_properties_are_not_evaluated(annotation)
 
 
 @since(14)
+def test_the_prover_ignores_the_annotations_of_a_local_function():
+    edit("deferred", "before = dict(state)", "def stamp() -> Unknown: return dict(state)\n        before = stamp()")
+    translate_direct(load_model("deferred.py:Right").model)
+
+
+@since(14)
 def test_a_colon_in_place_of_an_equals_sign_is_found_beside_an_undefined_annotation():
     edit("deferred", 'load = "broadcast"', 'load: "broadcast"; other: Unknown')
     with pytest.raises(SpecificationError, match="has a colon in place of ="):

@@ -40,7 +40,7 @@ _PLAIN_BASES = {*KeyError.__mro__, IndexError, ValueError, RuntimeError}
 """The built-in exception classes whose constructors accept any arguments."""
 _EMPTY_CLASS = {
     "__module__", "__doc__", "__weakref__", "__annotations__", "__slotnames__", "__firstlineno__",
-    "__static_attributes__",
+    "__static_attributes__", "__annotate_func__", "__annotations_cache__",
 }  # fmt: skip
 """The attributes of an exception class whose body is only a docstring. Python adds some of them on first use."""
 
