@@ -101,7 +101,10 @@ class ContractChecker:
             if step.delivered not in ((), (message,)):
                 raise self._error("send delivers a message other than the new one: those are delivered by receive")
             if step.delivered and self.model.direct:
-                raise self._error("send delivers a message: a model that does so must set direct = False")
+                remedy = "a model that does so must set direct = False"
+                if message.sender in message.dests:
+                    remedy = "the sender's own copy goes through `receive` too, so deliver it only there"
+                raise self._error(f"send delivers a message: {remedy}")
         return self._deduplicate_steps(steps)
 
     def _check_dependency(self, method: str, step: Step) -> None:
@@ -179,6 +182,12 @@ class ContractChecker:
         receivers = [packet.to for packet in packets]
         for d in sorted(message.dests):
             copies = receivers.count(d)
+            if copies == 0 and d == sender:
+                raise self._error(
+                    f"send transmits no packet to destination {d}, the sender: its own copy goes through `receive` "
+                    "too, so transmit one to each of message.dests, and deliver it only there; or set self_messages "
+                    '= "forbidden", and deliver nothing in `send`'
+                )
             if copies != 1:
                 many = "no packet" if copies == 0 else f"{copies} packets"
                 hint = "" if copies else "; a model that transmits later, or through others, must set direct = False"

@@ -73,7 +73,7 @@ class _Repetition:
         if event == "c_call" and frame.f_globals.get("__name__") != "logging":  # its time stamps do no harm
             source = SOURCES.get(function.__qualname__.removesuffix("_ns"))
             if source and (place := self._find_place(frame)):
-                self.sources[place] = source
+                self.sources.setdefault(place, source)  # the first, like the part that is named
 
     def _find_place(self, frame: FrameType | None) -> Place | None:
         """Return the innermost line of the user's code that is running."""

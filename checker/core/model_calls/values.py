@@ -23,6 +23,12 @@ from ..identity import pinned, shape_of
 from ..loading.user_code import raise_if_stop
 from ..shapes import is_library_value, is_opaque
 
+PLAIN_QUEUES = {
+    **dict.fromkeys(("Queue", "SimpleQueue"), "use a collections.deque, with append and popleft"),
+    "PriorityQueue": "use a list, with heapq.heappush and heapq.heappop",
+    "LifoQueue": "use a list, with append and pop",
+}
+"""For each queue of the standard library, the remedy: the same order without a lock."""
 MAX_DEPTH = 50
 """The deepest nesting of values that a trace can store."""
 
@@ -152,12 +158,19 @@ def find_defect(value: Any, path: str = "state", _outer: tuple[tuple[str, Any], 
     if not is_builtin and is_opaque(shape_of(type(value)).split(value)) and not _hashes_by_content(value):
         is_view = isinstance(value, Iterator) or type(value).__name__.startswith("dict_")
         advice = "make it a list" if is_view and not hasattr(value, "fileno") else "keep only data there"
+        advice = _suggest_plain_queue([*(container for _, container in _outer), value]) or advice
         return f"{_name_library_owner(_outer)}{path} is {type_with_article(value)}, which cannot be copied: {advice}"
     outer = (*_outer, (path, value))
     for name, part in _named_parts(value):
         if defect := find_defect(part, path + name, outer):
             return defect
     return None
+
+
+def _suggest_plain_queue(values: Sequence[Any]) -> str | None:
+    """Name the collection to use instead, if one of these values is a queue for threads, tasks or processes."""
+    classes = (kind for value in values for kind in type(value).__mro__ if is_standard_module(kind.__module__))
+    return next((PLAIN_QUEUES[kind.__name__] for kind in classes if kind.__name__ in PLAIN_QUEUES), None)
 
 
 def _name_library_owner(outer: Sequence[tuple[str, Any]]) -> str:
