@@ -62,7 +62,7 @@ class UserProperty:
     """
 
     name: str
-    kind: str  # "state", "packet", "step" or "global"
+    kind: str  # "state", "packet", "step", "global" or "final-state"
     needs: frozenset[str]
     judge: Callable[..., bool]
     for_each_past: bool = False
@@ -113,7 +113,19 @@ def property_name(item: str | UserProperty) -> str:
 
 def is_global(item: str | UserProperty) -> bool:
     """Return whether a property is about all processes together."""
-    return item in GLOBAL_PROPERTIES if isinstance(item, str) else item.kind == "global"
+    return item in GLOBAL_PROPERTIES if isinstance(item, str) else item.kind in ("global", "final-state")
+
+
+def get_kind(item: str | UserProperty) -> Kind:
+    """Return in which states a property must be true."""
+    if isinstance(item, str):
+        return RECORDS[item].kind
+    return Kind.AT_QUIESCENCE if item.kind == "final-state" else Kind.INVARIANT
+
+
+def depends_on_quiescence(item: str | UserProperty) -> bool:
+    """Return whether a property may be false as long as the system can still move."""
+    return get_kind(item) is not Kind.INVARIANT
 
 
 def depends_on_delivery_order(item: str | UserProperty) -> bool:
@@ -133,6 +145,8 @@ def explain_global_property(properties: Sequence[str | UserProperty]) -> str | N
     """Return "cannot check ..." with advice for the first global property; None if all properties are local."""
     for item in filter(is_global, properties):
         why = "needs global states" if item == SEND_PROGRESS.name else "compares processes"
+        if get_kind(item) is Kind.AT_QUIESCENCE:
+            why = "is about the end of a run"
         return (
             f"cannot check {property_name(item)}, which {why}: plain `precede check` can; or "
             "name other properties with --property"

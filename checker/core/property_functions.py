@@ -37,9 +37,12 @@ PARAMETERS_BY_KIND = {
     "packet": ("model", "packet", "past"),
     "step": ("model", "process", "before", "event", "after", "past"),
     "global": ("model", "states", "deliveries", "pasts"),
+    "final-state": ("model", "final_states", "deliveries", "pasts"),
 }
 """The parameter names that a property function of each kind may use."""
-MODEL_VALUES = frozenset({"state", "states", "packet", "before", "event", "after"})
+ALL_STATES = frozenset({"states", "final_states"})
+"""The parameters whose value is a tuple with the state of each process."""
+MODEL_VALUES = frozenset({"state", *ALL_STATES, "packet", "before", "event", "after"})
 """The parameters whose values come from the model, and so may be mutable or hold sets."""
 OTHER_TYPE_TESTS = frozenset({"AttributeError", "__name__", "_fields"})
 """The names by which a property can tell a signal from a packet without naming either class."""
@@ -66,6 +69,8 @@ def infer_kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset[
         kind = "step"
     if needs & {"states", "deliveries", "pasts"}:
         kind = "global"
+    if "final_states" in needs:
+        kind = "final-state"
     if not needs or not needs <= set(PARAMETERS_BY_KIND[kind]):
         mixed = f"mixes {', '.join(sorted(needs))}" if needs else "asks for nothing"
         raise SpecificationError(f"{spec} {mixed}: {advice}")
@@ -122,7 +127,7 @@ def _pass_copies(predicate: Callable[..., bool]) -> Callable[..., bool]:
             if id(value := values[name]) in immutable:
                 continue
             if not is_plain(value):
-                values[name] = copy_each(value) if name == "states" else copy_value(value)
+                values[name] = copy_each(value) if name in ALL_STATES else copy_value(value)
             if values[name] is value:
                 if len(immutable) >= MAX_CACHED:
                     immutable.clear()

@@ -189,6 +189,8 @@ class PropertyResult:
     skipped: int = 0
     violated_parts: tuple[str, ...] = field(default=(), compare=False)
     """For Minimality, which can be violated in four ways: those that the `note` describes. Not in JSON."""
+    restriction: str | None = None
+    """A clause on the runs that a "holds" says nothing about. In JSON it is among the result's `restrictions`."""
 
     @property
     def is_lasso(self) -> bool:
@@ -350,13 +352,17 @@ class Result:
         """Return the restrictions that say what was not tried or checked. They end the sentence of the verdict."""
         if self.verdict == Verdict.VIOLATED:  # a counterexample stands, whatever else was left out
             return []
-        clauses = self.list_recorded(RestrictionKind.COVERAGE)
+        clauses = self.list_recorded(RestrictionKind.COVERAGE) + self.describe_endless_runs()
         if self.verdict == Verdict.HOLDS:
             clauses += self.describe_unexecuted()
             main = "Convergence" if isinstance(self.bounds, ReplicaBounds) else CAUSAL_ORDER.name
             if all(p.name != main for p in self.properties):
                 clauses.append(f"{main} was not checked")
         return clauses
+
+    def describe_endless_runs(self) -> list[str]:
+        """Return a clause for each property that holds at the end of every run, although some runs have no end."""
+        return [p.restriction for p in self.properties if p.restriction and p.verdict == Verdict.HOLDS]
 
     def describe_unexecuted(self) -> list[str]:
         """Return a clause that counts the `unexecuted_steps`, if there are any."""

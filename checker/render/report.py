@@ -250,7 +250,7 @@ def format_completed(completed: Result) -> str:
     """Format the largest bound that a stopped search has completed, with the verdict on each property there."""
     verdicts = "; ".join(describe_verdicts(completed.properties))
     sentence = f"largest completed bound: {_describe_runs(completed)}; there {verdicts}"
-    recorded = completed.list_recorded(RestrictionKind.COVERAGE)
+    recorded = completed.list_recorded(RestrictionKind.COVERAGE) + completed.describe_endless_runs()
     return append_restrictions(sentence, [*recorded, *completed.describe_unexecuted()])
 
 

@@ -17,6 +17,7 @@ from types import CodeType
 from typing import Any, NamedTuple
 
 from precede.models import Model, Packet, Signal, Step
+from ..property_functions import ALL_STATES
 from .assignments import UNCHANGED, Assignments, Link, StateRead
 from .causes import called_name
 from .condition_text import indexed_source
@@ -504,8 +505,8 @@ def _list_constructor_arguments(call: Evaluation) -> list[Evaluation]:
 
 
 def _is_all_states(log: Log, value: Any) -> bool:
-    """Return whether a value is the argument `states` of a property."""
-    return log.state_parameter == "states" and value is log.calls[0].parameters.get("states", UNKNOWN)
+    """Return whether a value is the argument `states` or `final_states` of a property."""
+    return log.state_parameter in ALL_STATES and value is log.calls[0].parameters.get(log.state_parameter, UNKNOWN)
 
 
 def _is_rearranged(reader: Evaluation) -> bool:

@@ -10,7 +10,8 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from ..properties import UserProperty
+from ..properties import UserProperty, is_global
+from ..property_functions import ALL_STATES
 from ..semantics import Run, StepTaken
 from ..semantics.monitor import Monitor
 from ..trace.explanation_data import MAX_CHAIN_LINES, MAX_CHAIN_PARTS, NO_MESSAGE, ChainLine, Condition, Reason
@@ -38,7 +39,7 @@ def explain_property(item: UserProperty, start: Run, run: RunLog) -> Reason | No
         conditions = conditions or describe_conditions(tests)
         tested = slice_tests(source, call, list_tested(tests))
         if parameter != "state":
-            owner = f"states[{process - 1}]" if parameter == "states" else parameter
+            owner = f"{parameter}[{process - 1}]" if parameter in ALL_STATES else parameter
             tested.reads = [read._replace(text=_name_owner(owner, read.text)) for read in tested.reads]
         chain += find_chain(source, tested, None)
     chain.sort(key=lambda line: line.role != "test")
@@ -61,9 +62,10 @@ def _find_arguments(item: UserProperty, start: Run, steps: Sequence[StepTaken]) 
 
 def _list_states(item: UserProperty, values: Mapping[str, Any]) -> Iterator[tuple[str, int]]:
     """Yield the parameter and the process of each state to follow. The property need not have the first parameter."""
-    if item.kind == "global":
-        count = len(values["states"]) if "states" in item.needs else 1
-        yield from (("states", process) for process in range(1, count + 1))
+    if is_global(item):
+        parameter = "final_states" if "final_states" in item.needs else "states"
+        count = len(values[parameter]) if parameter in item.needs else 1
+        yield from ((parameter, process) for process in range(1, count + 1))
     elif item.kind == "packet":
         yield "state", values["packet"].sender
     else:

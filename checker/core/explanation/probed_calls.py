@@ -22,7 +22,7 @@ from ..loading.user_code import raise_if_stop
 from ..model_calls.hidden_state import isolate_caches
 from ..model_calls.snapshots import STATE_METHODS, PureModel, copy_each
 from ..model_calls.values import copy_value
-from ..property_functions import MODEL_VALUES
+from ..property_functions import ALL_STATES, MODEL_VALUES
 from .assignments import Assignments
 from .evaluations import Log
 from .line_probe import FunctionLog, LineProbe
@@ -97,11 +97,11 @@ class ProbedModel:
         """Record the call of a user's property in `log`, and return its result; None if it has no source, or fails."""
         copies = dict(arguments)
         for name in MODEL_VALUES.intersection(arguments):
-            copies[name] = copy_each(arguments[name]) if name == "states" else copy_value(arguments[name])
+            copies[name] = copy_each(arguments[name]) if name in ALL_STATES else copy_value(arguments[name])
             self._assignments.copy((arguments[name],), (copies[name],))
         if log.state_parameter in copies:
             argument = copies[log.state_parameter]
-            log.state = argument[log.process - 1] if log.state_parameter == "states" else argument
+            log.state = argument[log.process - 1] if log.state_parameter in ALL_STATES else argument
         try:
             with (
                 discard_prints(),

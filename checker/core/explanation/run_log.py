@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from precede.models import Message, Model, Packet, Signal, State, Step
 from ..causal_past import MessageId, id_of
 from ..model_calls.snapshots import STATE_METHODS
+from ..property_functions import ALL_STATES
 from ..protocols import OptionalStep, is_crash_notice
 from ..result import JointEvent
 from ..semantics import Run, StepTaken, Transit
@@ -102,7 +103,7 @@ class RunLog:
         """
         state, self.flow.state_origins = self._states[process]
         log, given = Log(self.flow, len(self.steps), process, is_final=True), dict(arguments)
-        if parameter == "states" and parameter in given:
+        if parameter in ALL_STATES and parameter in given:
             states = enumerate(given[parameter], 1)  # that of a crashed process is None
             given[parameter] = tuple(state if p == process and real is not None else real for p, real in states)
         elif parameter in given:

@@ -14,7 +14,7 @@ from precede.models import Message, Packet, Signal
 from ..causal_past import Past, id_of
 from ..external import ProgramState, excerpt
 from ..model_calls.values import named_fields, stable_repr
-from ..properties import NO_FAILURE_PROPERTY, UserProperty, decode_program_value, property_name
+from ..properties import NO_FAILURE_PROPERTY, UserProperty, decode_program_value, is_global, property_name
 from ..property_functions import PARAMETERS_BY_KIND
 from ..property_records import AGREEMENT, RECORDS, SEND_PROGRESS
 from ..property_records.meanings import describe_copies, find_disagreement
@@ -34,13 +34,15 @@ def explain_user_violation(item: UserProperty, values: Mapping[str, Any]) -> str
     text = f"{item.name} does not hold"
     if "process" in values:
         text += f" at process {values['process']}"
+    if item.kind == "final-state":
+        text += " at the end of this run"
     if item.words:
         text += f' ("{_truncate(item.words)}")'
     arguments = []
     for parameter in PARAMETERS_BY_KIND[item.kind]:
         if parameter in item.needs - {"model", "process"}:
             value = decode_program_value(values[parameter])
-            if item.kind == "global":
+            if is_global(item):
                 parts = (f"{_truncate(_format_value(part))} at process {p}" for p, part in enumerate(value, 1))
                 arguments.append(f"{parameter} = {', '.join(parts)}")
             else:

@@ -1,7 +1,7 @@
 """Evaluates properties after each step of a `Run`, on only the parts that the step changed.
 
 Replay and the random searches use it. A user's property has a `kind`, which says whether it is evaluated on each state
-of a process, each packet, each step or each global state.
+of a process, each packet, each step, each global state or each quiescent one.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from precede.checker.support.errors import ModelError
 from ..properties import GLOBAL_PROPERTIES, UserProperty, judge_signal, property_name
 from ..property_records import DELIVERY, FIFO_ORDER, MINIMALITY, NO_NEEDLESS_DELAY
 from ..result import FaultEvent, JointEvent
@@ -77,8 +78,9 @@ class Monitor:
             if item.kind == "state":
                 cases = ({"process": p, "state": run.locals[p].state, "past": run.locals[p].past} for p in live)
                 yield from self._evaluate(item, run, cases)
-            elif item.kind == "global":
-                whole = {"states": tuple(run.states.values()), "pasts": tuple(run.pasts.values())}
+            elif item.kind == "global" or (item.kind == "final-state" and _is_quiescent(run)):
+                states = tuple(run.states.values())
+                whole = {"states": states, "final_states": states, "pasts": tuple(run.pasts.values())}
                 yield from self._evaluate(item, run, [whole | {"deliveries": run.deliveries}])
 
     def _has_needless_delay(self, run: Run, processes: list[int]) -> bool:
@@ -136,3 +138,10 @@ class Monitor:
                 self.refused[item.name] = values
                 yield item.name
                 return
+
+
+def _is_quiescent(run: Run) -> bool:
+    try:
+        return not run.moves()
+    except ModelError:  # there is a next step, and its failure is reported when it is taken
+        return False

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from precede.checker.core.external import ProgramError
 from precede.checker.core.problem import Problem
-from precede.checker.core.properties import LIVENESS, depends_on_delivery_order, property_name
+from precede.checker.core.properties import LIVENESS, depends_on_delivery_order, depends_on_quiescence, property_name
 from precede.checker.core.property_records import AGREEMENT, INTEGRITY
 from precede.checker.core.result import Detail, PropertyResult, RestrictionKind, Result
 from precede.checker.core.semantics import Run
@@ -58,7 +58,7 @@ def confirm_program_result(result: Result, problem: Problem, program: Program) -
         result = replace(result, complete=False, stopped=None)
     result = replace(result, properties=properties, notes=(*result.notes, *_list_assumptions(problem, program)))
     result = result.with_restrictions(RestrictionKind.COVERAGE, program.list_omissions(problem.bounds))
-    return _qualify_by_control(result, program)
+    return _qualify_by_control(result, problem, program)
 
 
 def _list_assumptions(problem: Problem, program: Program) -> Iterator[str]:
@@ -95,7 +95,7 @@ def _list_assumptions(problem: Problem, program: Program) -> Iterator[str]:
     yield from control.select_remarks(answers.remarks, control.NOTE)
 
 
-def _qualify_by_control(result: Result, program: Program) -> Result:
+def _qualify_by_control(result: Result, problem: Problem, program: Program) -> Result:
     """Add a warning for all that was not controlled. With real timers nothing holds, and no run is surely stuck."""
     remarks = program.answers.remarks
     warnings = [*result.recorded_warnings, *control.select_remarks(remarks, control.WARNING)]
@@ -105,9 +105,10 @@ def _qualify_by_control(result: Result, program: Program) -> Result:
     if result.bounds.restarts and remarks & {control.CLOCK, control.RANDOM}:
         warnings.append(RESTART_WARNING)
     uncontrolled = "; ".join(control.select_remarks(remarks, control.INCOMPLETE))
+    of_quiescence = {property_name(item) for item in problem.properties if depends_on_quiescence(item)}
 
     def qualify(found: PropertyResult) -> PropertyResult:
-        is_stuck = found.verdict == Verdict.VIOLATED and found.name in LIVENESS
+        is_stuck = found.verdict == Verdict.VIOLATED and found.name in of_quiescence
         reason = "; ".join(program.list_timing_doubts()) if is_stuck else uncontrolled
         if reason and (found.verdict == Verdict.HOLDS or is_stuck):
             return PropertyResult(found.name, Verdict.INCOMPLETE, note=reason, empty=True, evaluated=found.evaluated)

@@ -23,7 +23,7 @@ from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.loading.digest import model_result_fields
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import ORDERS, Problem, SearchOptions
-from precede.checker.core.properties import GLOBAL_PROPERTIES, UserProperty, property_name
+from precede.checker.core.properties import GLOBAL_PROPERTIES, UserProperty, get_kind, property_name
 from precede.checker.core.property_records import (
     AGREEMENT,
     DELIVERY,
@@ -34,6 +34,7 @@ from precede.checker.core.property_records import (
     SEND_PROGRESS,
     list_sought,
 )
+from precede.checker.core.property_records.record import Kind
 from precede.checker.core.result import NO_FACTS_RESULT, Counterexample, PropertyResult, Result, Schedule
 from precede.checker.core.scenario import Scenario
 from precede.checker.core.semantics import Run
@@ -53,7 +54,7 @@ from .reduction.reduced_cycles import is_acyclic
 from .reduction.reduced_search import ProbingSearch, ReducedSearch
 from .searches.breadth_first import BreadthFirstSearch
 from .searches.depth_first import DepthFirstSearch
-from .searches.fair_cycles import find_lasso
+from .searches.fair_cycles import find_endless_run, find_lasso
 from .searches.hash_compaction import CYCLES_NOT_SEARCHED, HashCompactionSearch
 from .searches.livelocks import find_livelock
 from .searches.search import CycleFinder, Search, record_early_stop
@@ -130,12 +131,14 @@ def explore(
         # All states were visited, even if the search for cycles is stopped and resets `complete`.
         exhaustive = run.complete
         cycles = _search_cycles(run, bits)
+        restrictions = _name_endless_runs(run)
         watch.finished = True
         stopped = None if run.complete else watch.reason or "every requested property is decided"
         results = [_decide_property(run, property_name(item), bits, cycles) for item in properties]
         # A property that no reached local state has put to the test is "incomplete" rather than "holds".
         is_reached = space.locals.reached[: int(space.locals.size[0])] != 0
         verdicts, event_counts = weigh_evidence(results, properties, run.monitor, is_reached)
+        verdicts = tuple(replace(found, restriction=restrictions.get(found.name)) for found in verdicts)
         omission_notes = () if run.omission is None else (OMISSION_NOTE.format(run.omission),)
         return Result(
             engine="states",
@@ -218,6 +221,30 @@ def _search_cycles(search: Search, bits: dict[str, int]) -> CycleFindings:
         search.complete = False
         search.watch.reason = (search.watch.reason or OUT_OF_MEMORY) + ", in the search for fair cycles"
     return findings
+
+
+def _name_endless_runs(search: Search) -> dict[str, str]:
+    """Return, by name, a restriction for each property of quiescent states that says nothing of some fair run."""
+    monitor = search.monitor.global_monitor
+    unviolated = (item for bit, item in monitor.items.items() if bit not in search.violations)
+    names = [property_name(item) for item in unviolated if get_kind(item) is Kind.AT_QUIESCENCE]
+    runs = _describe_endless_runs(search) if names and search.complete else None
+    return {name: f"{name} was not checked in {runs}" for name in names if runs}
+
+
+def _describe_endless_runs(search: Search) -> str | None:
+    """Describe the fair runs that are never quiescent again; None if there are none."""
+    unknown = "runs that never end, if there are any"
+    if search.monitor.global_monitor.has_stopped_timers:
+        return "the runs that do not end within --timers"
+    if search.space.graded or is_acyclic(search.space):
+        return None
+    if isinstance(search, HashCompactionSearch):
+        return unknown if search.returns else None
+    try:
+        return "the runs that never end" if search.search_lasso(find_endless_run) else None
+    except (Aborted, MemoryError):
+        return unknown
 
 
 def _decide_property(search: Search, name: str, bits: dict[str, int], cycles: CycleFindings) -> PropertyResult:

@@ -11,7 +11,9 @@ from typing import Any
 
 import numpy as np
 
+from precede.checker.core.external import ProgramState
 from precede.checker.core.properties import UserProperty, property_name
+from precede.checker.core.property_functions import ALL_STATES
 from precede.checker.core.property_records import AGREEMENT, RECORDS, SEND_PROGRESS, TOTAL_ORDER
 from precede.checker.core.property_records.meanings import common_messages
 from precede.checker.core.property_records.record import STATE_PARAMETERS, Kind, PropertyRecord, call_by_name
@@ -27,6 +29,9 @@ from .local_checks import FAILED
 MORE_PROCESSES_HINT = "that takes --processes 4, or --self network to make senders deliver their own messages too"
 ONE_SENDER_NOTE = (
     "only messages of the same sender were compared, since no two processes shared messages of two senders"
+)
+NO_END = Evidence(
+    0, "no run with a send ends", "let steps that repeat for ever stop or be `optional`, or use a property of `states`"
 )
 
 
@@ -47,6 +52,10 @@ class GlobalMonitor:
                 _require_supported(RECORDS[item])
         self._exercised: set[str] = set()
         """The built-in properties whose precondition some state has met."""
+        self._has_ended_after_send = False
+        """Whether a quiescent state had a send before it. The initial state alone says nothing of a model."""
+        self.has_stopped_timers = False
+        """Whether a run of a program has ended only because of the bound on timers."""
         self._compares_senders = False
         """Whether TotalOrder had to compare messages of two senders."""
         self._cache: dict[int, dict[bytes, int]] = {bit: {} for bit in self.items}
@@ -74,11 +83,28 @@ class GlobalMonitor:
             outcomes.append(results[key])
         return np.array(outcomes, np.int32)[inverse]
 
+    def select_final(self, rows: Array, quiescent: Array) -> Array:
+        """Return those of the indices of `quiescent` rows at which a run ends: no timer of a program is still set."""
+        space = self.space
+        if space.calls.program:
+            is_final = np.array([not self._has_timer(row) for row in rows[quiescent]], bool)
+            self.has_stopped_timers |= not is_final.all()
+            quiescent = quiescent[is_final]
+        self._has_ended_after_send |= bool(space.count_sends(rows[quiescent]).any())
+        return quiescent
+
+    def _has_timer(self, row: Array) -> bool:
+        models = self.space.locals.model[row[: self.space.processes]].tolist()
+        states = (self.space.model.states[model] for model in models if model != CRASHED_ID)
+        return any(isinstance(state, ProgramState) and state.timer for state in states)
+
     def collect_evidence(self) -> dict[str, Evidence]:
         """Count the distinct combinations of values that each property was given; none if its precondition failed."""
         evidence = {}
         for bit, item in self.items.items():
-            if isinstance(item, UserProperty) or item in self._exercised:
+            if isinstance(item, UserProperty) and item.kind == "final-state" and not self._has_ended_after_send:
+                evidence[item.name] = NO_END
+            elif isinstance(item, UserProperty) or item in self._exercised:
                 evidence[property_name(item)] = Evidence(len(self._cache[bit]))
             elif precondition := RECORDS[item].precondition:
                 evidence[item] = Evidence(0, *precondition.obstacle)
@@ -95,7 +121,7 @@ class GlobalMonitor:
         """Return columns that are equal for two states if the property sees the same values in both."""
         models, pasts = self.space.locals.model[locals_], self.space.locals.past[locals_]
         needs = RECORDS[item].needs if isinstance(item, str) else item.needs
-        columns = [models] if "states" in needs else []
+        columns = [models] if needs & ALL_STATES else []
         columns += [pasts] if needs & {"pasts", "delivered"} else []
         columns += [models == CRASHED_ID] if "down" in needs else []
         if needs & {"deliveries", "simultaneous"}:
@@ -128,6 +154,7 @@ class GlobalMonitor:
             "acting": lambda: None,
             "latest": lambda: None,
         }
+        values["final_states"] = values["states"]
         if isinstance(item, UserProperty):
             return not item.judge(**{name: values[name]() for name in item.needs})
         record = RECORDS[item]

@@ -89,9 +89,9 @@ def has_same_history(space: SpaceTables, row: Int32s, new: Int32s) -> bool:
 
 @kernel
 def add_edges(
-    space: SpaceTables, buffers: ThreadBuffers, stored: StoredStates, begin: int, end: int, edges: Edges
+    space: SpaceTables, buffers: ThreadBuffers, stored: StoredStates, begin: int, end: int, edges: Edges, of_all: bool
 ) -> None:
-    """Add the edges of those of the states `begin` to `end - 1` that have an undelivered message.
+    """Add the edges of the states `begin` to `end - 1`; unless `of_all`, only of those with an undelivered message.
 
     `edges` must have capacity, and all local steps must be computed.
     """
@@ -101,7 +101,7 @@ def add_edges(
         if number // 2 >= rows.size[0]:
             continue
         row = rows.row[number // 2]
-        if not has_undelivered(space, row):
+        if not of_all and not has_undelivered(space, row):
             continue
         successors.size[0] = 0
         expand_state(space, buffers, row, number)
@@ -144,15 +144,30 @@ def find_lasso(search: Search, halves: list[StateStore], split: bool, bit: int |
     return None
 
 
-def _collect_edges(search: Search, tables: SpaceTables, stored: StoredStates) -> Edges:
-    """Return the transitions out of all stored states that have an undelivered message."""
+def find_endless_run(search: Search, halves: list[StateStore], split: bool) -> Lasso | None:
+    """Return a fair cycle without a quiescent state, or None. The arguments are as for `find_lasso`."""
+    stored = StoredStates(halves[0], halves[1], split)
+    edges = _collect_edges(search, search.space.kernel_tables, stored, of_all=True)
+    must_move = np.zeros(stored.count_numbers(), bool)
+    must_move[edges.source[edges.duty != NO_DUTY]] = True
+    edges.target[~must_move[edges.source]] = OUTSIDE
+    if np.all(edges.target == OUTSIDE):
+        return None
+    graph = find_components(*_number_nodes(edges, stored.count_numbers()))
+    fair = find_fair_components(graph.component, graph.edges.source, graph.inside, graph.edges.duty)
+    # Nobody is shown this run, so the actions of its cycle are not worked out.
+    return Lasso(int(graph.states[np.argmax(graph.component == fair[0])]), []) if fair else None
+
+
+def _collect_edges(search: Search, tables: SpaceTables, stored: StoredStates, of_all: bool = False) -> Edges:
+    """Return the transitions out of the stored states that have an undelivered message, or `of_all` states."""
     edges, total = new_table(Edges), stored.count_numbers()
     block = max(2, min(BLOCK_SIZE, MAX_BLOCK_EDGES // search.max_successors))
     has_arrivals = search.space.script.arrived.any()
     for begin in range(0, total, block):
         first = int(edges.size[0])
         reserve(edges, block * search.max_successors)
-        add_edges(tables, search.reset_buffers(), stored, begin, min(begin + block, total), edges)
+        add_edges(tables, search.reset_buffers(), stored, begin, min(begin + block, total), edges, of_all)
         if has_arrivals:  # a receipt that only the scenario prevents counts as enabled, and is never taken
             new = slice(first, int(edges.size[0]))
             for number in np.unique(edges.source[new][edges.target[new] != OUTSIDE]):

@@ -16,7 +16,8 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from precede.checker.core.limits import Aborted, LimitMonitor
-from precede.checker.core.property_records import RECORDS, SEND_PROGRESS
+from precede.checker.core.properties import get_kind
+from precede.checker.core.property_records import SEND_PROGRESS
 from precede.checker.core.property_records.record import Kind
 from precede.checker.core.result import Schedule
 from precede.checker.search.failures import replay_failure
@@ -313,16 +314,15 @@ class Search:
         for bit, item in monitor.items.items():
             if bit in self.violations or not len(rows):
                 continue
-            kind = RECORDS[item].kind if isinstance(item, str) else Kind.INVARIANT
+            kind = get_kind(item)
             if item == SEND_PROGRESS.name:  # no sender is blocked for ever
                 wrong = np.flatnonzero(self.refused_sends(rows).any(axis=1))
-            elif kind is Kind.AT_QUIESCENCE:  # other states must not count as meeting its precondition
-                wrong = self._select_quiescent(rows, np.arange(len(rows)))
-                if len(wrong):
-                    wrong = wrong[monitor.evaluate(bit, rows[wrong]) == bit]
             else:
-                flags = monitor.evaluate(bit, rows)
-                wrong, failing = np.flatnonzero(flags == bit), np.flatnonzero(flags == FAILED)
+                indices = np.arange(len(rows))
+                if kind is Kind.AT_QUIESCENCE:
+                    indices = monitor.select_final(rows, self._select_quiescent(rows, indices))
+                flags = monitor.evaluate(bit, rows[indices])
+                wrong, failing = indices[flags == bit], indices[flags == FAILED]
                 if len(failing):
                     self.record_violation(FAILURE, site_at(int(failing[0])))
             # A liveness property may be false for a while. It is violated if a fair run ends in such a state.
