@@ -7,6 +7,7 @@
   For a reader, `timeline` puts the lines into the order of time, and `folding` leaves out what repeats.
 - Why a message is stuck or too early: `reasons` and `reason_text`. `deciding_tests` selects the tests that decided,
   `causes` says why they came out so, and `condition_text` describes both.
+- The line that drops an undelivered message: `dropped_messages`, with a `variable_watch`.
 - Why a user's property is false: `false_property`, by the same means.
 - The lines that gave these tests their values: `data_flow` records the `assignments` to the `parts` of values,
   `last_writers` those to a state, and `chain` follows them back.

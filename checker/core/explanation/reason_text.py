@@ -63,6 +63,8 @@ class Explanation(NamedTuple):
     lines: tuple[SourceLine, ...] = ()
     tested: int | None = None
     chain: tuple[ChainSection, ...] = ()
+    is_dropped: bool = False
+    """Whether the message was dropped after its last test. The `chain` then has only the line that dropped it."""
 
 
 def add_listing(trace: Trace) -> Trace:
@@ -83,12 +85,15 @@ def explain_messages(trace: Trace) -> list[Explanation]:
     if trace.reasons and trace.reasons[0].kind == "property":
         return [_explain_property(trace, trace.reasons[0])]
     wrong = trace.wrong_delivery
-    stuck = find_stuck_messages(trace)[:MAX_REASONS]
+    stuck = find_stuck_messages(trace)
     if trace.is_of_log or trace.is_of_replicas or not (wrong or stuck):
         return []
     trace = add_listing(trace)
     reasons = {(reason.message, reason.process): reason for reason in trace.reasons}
     if wrong is None:
+        dropped = {copy for copy, reason in reasons.items() if reason.drop}
+        explained = sorted(stuck, key=lambda copy: copy not in reasons)[:MAX_REASONS]
+        stuck = sorted((copy for copy in stuck if copy in explained), key=lambda copy: copy not in dropped)
         # A message that waits for the same reason at several processes is explained once.
         waits = (_explain_wait(trace, *copy, reasons.get(copy)) for copy in stuck)
         distinct: dict[object, Explanation] = {}
@@ -112,11 +117,13 @@ def explanation_lines(trace: Trace, explanations: Sequence[Explanation], verbose
         lines += [f"  {file}:{line}: `{text}`" for file, line, text in one.lines]
         lines += _condition_lines(one.conditions)
         if one is not explanations[0] and not verbose:
+            for section in one.chain if one.is_dropped else ():
+                lines += _section_lines(trace, section, quoted, verbose)
             continue
         for section in one.chain:
             lines += _section_lines(trace, section, quoted, verbose)
         lines += one.remarks
-        if one.process not in listed and (verbose or not one.conditions):
+        if one.process not in listed and (verbose or not (one.conditions or one.is_dropped)):
             who = trace.names.process(one.process)
             for title, fields in (("buffer", one.buffer), ("final state", one.state)):
                 if fields:
@@ -184,6 +191,8 @@ def _list_sections(trace: Trace, reason: Reason) -> tuple[ChainSection, ...]:
         title = f"The state changed after this test of step {reason.step}{retest}:"
         position = 1 if reason.chain and reason.chain[0].role == "test" else 0
         sections.insert(position, ChainSection(title if reason.conditions else "The state changed:", reason.changes))
+    if reason.drop:
+        sections.insert(0, ChainSection(f"{trace.names.message(reason.message)} is lost here:", reason.drop))
     return tuple(sections)
 
 
@@ -281,6 +290,11 @@ def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason
     found = Explanation(message, process, sentence, (), tuple(remarks), holding, others)
     if reason is None:
         return found
+    if reason.drop and reason.drop[0].step != reason.step:  # a test in another step is not what has lost it
+        deed = f"in step {reason.drop[0].step}, {trace.names.process(process)} dropped it."
+        sentence = f"Why {name} is undelivered at {trace.names.place(process)}: {deed}"
+        found = found._replace(sentence=sentence, remarks=found.remarks[-1:] if is_gone else (), is_dropped=True)
+        return found._replace(tested=reason.drop[0].step, chain=_list_sections(trace, reason)[:1])
     found = found._replace(conditions=reason.conditions, remarks=(*remarks, *_list_caveats(trace, reason)))
     return found._replace(tested=reason.step, chain=_list_sections(trace, reason))
 

@@ -15,11 +15,12 @@ from ..properties import UserProperty
 from ..semantics import Run, StepTaken
 from ..trace.data import Delivery, Trace
 from ..trace.explanation_data import MAX_CHAIN_PARTS, MAX_LOSS_ROWS, MAX_REASONS, ChainLine, Reason, SourceLine
-from ..trace.lifetimes import find_stuck_messages
+from ..trace.lifetimes import find_stuck_messages, is_in_no_field
 from ..trace.values import encode, format_fields, holds_message, shorten
 from .chain import describe_link, find_chain, slice_tests
 from .condition_text import describe_conditions, list_tested
 from .deciding_tests import find_admission, find_last_test, find_passing_over, find_refusal, find_skipped_scan
+from .dropped_messages import StateChange, find_drop
 from .evaluations import DECISIONS, Evaluation
 from .false_property import explain_property
 from .listing import build_listing, list_assigned
@@ -47,7 +48,10 @@ def add_explanations(trace: Trace, start: Run, steps: Sequence[StepTaken], item:
         found = {delivery: finder.explain_delivery(*delivery)}
     else:
         kind = "untested"
-        found = {one: finder.explain_wait(*one) for one in find_stuck_messages(trace)[:MAX_REASONS]}
+        stuck = find_stuck_messages(trace)
+        # The others often just wait for a message that was dropped, so that must be among the few that are explained.
+        stuck[1:] = sorted(stuck[1:], key=lambda copy: not is_in_no_field(trace, *copy))
+        found = {copy: finder.explain_wait(*copy) for copy in stuck[:MAX_REASONS]}
     # This is read only now, since `explain_wait` makes further calls, which may meet more such code.
     unrecorded = tuple(run.unrecorded)[:MAX_CHAIN_PARTS]
     if unrecorded:
@@ -111,11 +115,13 @@ class _ReasonFinder:
     def _build_wait(self, kind: str, message: MessageId, call: Call, tests: Sequence[Evaluation]) -> Reason:
         """Return the reason for a buffered message, with what its process has done since the tests."""
         reason = self._build_reason(kind, message, call, tests)
+        reason = reason._replace(drop=self._find_drop(message, reason.process))
         if call.after is None:  # the call ran in the final state, so nothing has happened since
             return reason
         calls = [later for later in self.run.calls if later.log.process == reason.process]
         calls = calls[[later.log for later in calls].index(call.log) :]
-        reason = reason._replace(changes=self._find_changes(calls, tests, self._id_in_model(message)))
+        changes = self._find_changes(calls, tests, self._id_in_model(message), with_removal=not reason.drop)
+        reason = reason._replace(changes=changes)
         if not tests:
             return reason
         test = tests[0]
@@ -124,6 +130,16 @@ class _ReasonFinder:
         repeats = (repeat for repeat in evaluations if repeat.site is test.site and not repeat.iterable)
         is_retested = any(times.get(repeat, 0) > times.get(test, 0) for repeat in repeats)
         return reason._replace(since=self._delivered_since(call, test), is_retested=is_retested)
+
+    def _find_drop(self, message: MessageId, process: int) -> tuple[ChainLine, ...]:
+        calls = []
+        for call in self.run.calls_at(process):
+            inputs = () if call.input is None else (call.input,)
+            sent = [packet for _, packet in call.packets]
+            calls.append(StateChange(call.log.step, process, call.method, inputs, call.before, call.after, sent))
+        waiting = {self._id_in_model(held) for held, at in self.run.steps[-1].held if at == process}
+        line = find_drop(self.run.model, calls, self._id_in_model(message), waiting)
+        return (line,) if line else ()
 
     def _build_reason(self, kind: str, message: MessageId, call: Call, tests: Sequence[Evaluation]) -> Reason:
         """Describe the tests, and add their writer chain."""
@@ -135,10 +151,10 @@ class _ReasonFinder:
         return Reason(kind, message, call.log.process, call.log.step, call.method, conditions, chain=chain)
 
     def _find_changes(
-        self, calls: Sequence[Call], tests: Sequence[Evaluation], message: MessageId
+        self, calls: Sequence[Call], tests: Sequence[Evaluation], message: MessageId, with_removal: bool
     ) -> tuple[ChainLine, ...]:
-        """Return the lines that changed what the tests of the first call had read, or took the message out of the
-        state. Each part has only its last change, and the latest comes first."""
+        """Return the lines that changed what the tests of the first call had read or, `with_removal`, last wrote
+        the part that has lost the message. Each part has only its last change, and the latest comes first."""
         reads = sorted(slice_tests(self.run, calls[0], list_tested(tests)).parts, key=lambda read: read.time)
         tested = self.run.flow.times.get(tests[0], 0) if tests else 0
         changes: dict[Path, ChainLine] = {}
@@ -154,7 +170,7 @@ class _ReasonFinder:
                 is_buffer = _holds(call.before, path[:1], message) or _holds(after, path[:1], message)
                 is_removal = _holds(call.before, path, message) and not _holds(after, (), message)
                 # A change of the buffer matters only if it takes this message out of the state.
-                is_relevant = is_removal or (bool(overlapping) and not is_buffer)
+                is_relevant = (with_removal and is_removal) or (bool(overlapping) and not is_buffer)
                 if link.time > tested and old != new and is_relevant:
                     name = name_part(after, path, first_index=0) or "state"
                     old, new = shorten_pair(old, new, MAX_CHANGE_LENGTH)

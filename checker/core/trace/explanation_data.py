@@ -95,6 +95,7 @@ class Reason(NamedTuple):
     `since` has what the process delivered later. `chain` has the lines that led to the decision, and `changes` those
     that changed the state after the tests, both the latest first. `is_retested`: the first test has run again since.
     `unrecorded` names code of the model that ran without a record. If that hides the whole call, `method` is empty.
+    `drop` has the line that left the message out of the state, if that has happened.
     """
 
     kind: str
@@ -109,6 +110,7 @@ class Reason(NamedTuple):
     changes: tuple[ChainLine, ...] = ()
     is_retested: bool = False
     unrecorded: tuple[str, ...] = ()
+    drop: tuple[ChainLine, ...] = ()
 
 
 class SourceLine(NamedTuple):

@@ -54,6 +54,7 @@ def parse_reasons(top: JsonFields, n: int, steps: int) -> tuple[Reason, ...]:
             _parse_missed_delivery(one.object("missed"), steps) if "missed" in one.names() else None,
             chain=_parse_chain(one, "chain", n, steps),
             changes=_parse_chain(one, "changes", n, steps),
+            drop=_parse_chain(one, "drop", n, steps),
             is_retested="is_retested" in one.names() and one.boolean("is_retested"),
             unrecorded=tuple(one.strings("unrecorded", MAX_CHAIN_PARTS)) if "unrecorded" in one.names() else (),
         )

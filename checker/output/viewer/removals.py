@@ -13,16 +13,16 @@ from os.path import basename
 from typing import Any
 
 from precede.checker.core.causal_past import MessageId
+from precede.checker.core.explanation.variable_watch import STATE, Change, VariableWatch
 from precede.checker.core.protocols import is_crash_notice
 from precede.checker.core.result import InternalEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.core.trace.data import Trace
-from precede.checker.core.trace.values import Value, is_set, printable
+from precede.checker.core.trace.values import Value, encode, is_set, printable
 from precede.models import Fact, Packet
 from .descriptions import apply_names, find_notation, non_default_readings
 from .removed_entries import Entry, find_removed, has_entry, list_items, read_part
 from .replay import Replay
-from .variable_watch import STATE, Change, VariableWatch
 
 MAX_REMOVALS = 200
 """Steps are explained from the last one back, until so many entries are. Each adds about 150 bytes to the page."""
@@ -84,8 +84,11 @@ class _StepRemovals:
                 yield {"kind": "fact", "item": [format_message_id(message), at], "lines": [], "reasons": [reason]}
 
     def _watch(self, is_watched: Callable[[str, object], bool]) -> VariableWatch:
-        watch, (method, *inputs) = VariableWatch(is_watched, self.classes), self._find_call()
+        watch = VariableWatch(is_watched, lambda value, depth: encode(value, depth, self.classes))
+        method, *inputs = self._find_call()
         watch.repeat(self.calls.model, method, (self.old.state, *inputs))
+        if watch.is_cut:
+            watch.changes.clear()
         return watch
 
     def _find_call(self) -> tuple[Any, ...]:

@@ -177,6 +177,8 @@ def _format_long_violation(outcome: ProofFindings, long_runs: LongRuns) -> Itera
         run = long_runs.find_run(name)
         yield f"violated: {name}; in a long run ({run.workload}) of {run}"
         yield f"  {violation}"
+        if violation.cause:
+            yield f"  {violation.cause}"
     if outcome.trace_length is None:
         yield "no violating run fits into a trace"
     elif outcome.trace and outcome.trace.violation and len(long_runs.violations) > 1:

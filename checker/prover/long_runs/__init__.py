@@ -17,6 +17,7 @@ C.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
+from contextlib import suppress
 
 from precede.checker.core.limits import poll_stuck_calls
 from precede.checker.core.loading.prints import hold_back_prints
@@ -25,7 +26,7 @@ from precede.checker.core.model_calls.code_analysis.single_calls import remove_p
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.support.errors import ModelError, PropertyError
 from precede.checker.support.portable import thread_seconds
-from .counterexample import record_failure
+from .counterexample import describe_drop, record_failure
 from .coverage import LineCoverage
 from .model_code import ModelCode
 from .monitor import Violation, reads_past
@@ -118,6 +119,8 @@ class _BudgetedRun:
         except Violation as violation:
             violated = property_name(violation.item)
             result.add_violation(violation, tuple(run.schedule))
+            with suppress(Exception):  # it inspects the user's values, and no failure of that may cost the verdict
+                violation.cause = describe_drop(run, violation)
         except (ModelError, PropertyError) as error:
             failure = type(error)(f"{error}, in a long run of {self._measure()}")
             if result.violation is None:  # otherwise the violation is reported instead

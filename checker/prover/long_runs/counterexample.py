@@ -9,17 +9,23 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from precede.checker.core.causal_past import MessageId, format_message_id
+from precede.checker.core.explanation.dropped_messages import StateChange, find_drop, list_messages
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name
+from precede.checker.core.property_records import AGREEMENT, find_culprit
+from precede.checker.core.property_records.record import Culprit
 from precede.checker.core.result import Counterexample, FaultEvent, Schedule, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.violations import LoopMonitor, is_violated_in_state
 from precede.checker.core.trace import Trace, record_trace
 from precede.checker.core.trace.data import MAX_STEPS
+from precede.checker.core.trace.values import printable
 from precede.checker.search.directed.call_cache import CachedCalls
 from precede.checker.search.failures import FailingRun, Failure, replay_failure
 from precede.checker.support.errors import ConfigurationError, PropertyError
 from .monitor import Violation
+from .simulator import Simulator
 
 MAX_SEMANTIC_STEPS = 20
 """The longest trace under semantic order, where hashing an explicit causal past takes exponential time."""
@@ -37,6 +43,35 @@ def record_violation(calls: ModelCalls, processes: int, schedule: Schedule, viol
         return record_trace(cached_calls, bounds, schedule, property=name, witness=witness, source="precede prove")
     except ConfigurationError:
         return None
+
+
+def describe_drop(run: Simulator, violation: Violation) -> str | None:
+    """Name the line that has dropped the message which a violation finds undelivered; None if it was not dropped."""
+    name, process, message = property_name(violation.item), violation.process, violation.message
+    is_missing = find_culprit(name) is Culprit.WAIT or name == AGREEMENT.name
+    if not is_missing or process is None or message is None:
+        return None
+    waiting = run.monitor.list_held(process)
+    if message not in waiting:
+        return None
+    line = find_drop(run.model, _select_calls(run, process, message), message, waiting)
+    if line is None:
+        return None
+    where = f"in step {line.step:,}, {line.file}:{line.line}"
+    return printable(f"{format_message_id(message)} is lost {where}: `{line.text}` {line.value}")
+
+
+def _select_calls(run: Simulator, process: int, message: MessageId) -> list[StateChange]:
+    """Return the calls of a process that receive a message or change whether it is stored, the last one first."""
+    calls: list[StateChange] = []
+    was_stored = False, False
+    for call in run.repeat_calls(process):
+        if calls or call.receives(message):
+            is_stored = message in list_messages(call.after), message in list_messages(call.after, with_sets=False)
+            if is_stored != was_stored or call.receives(message):
+                calls.append(call)
+            was_stored = is_stored
+    return calls[::-1]
 
 
 def fits_trace(calls: ModelCalls, processes: int, schedule: Schedule) -> bool:

@@ -61,6 +61,7 @@ class Violation(Exception):
         self.item = item
         self.process = process
         self.loop = loop
+        self.cause: str | None = None  # the line that has dropped a message, if that is known
         self.message: MessageId | None = (message.sender, message.number) if message else None
 
     @property
@@ -145,6 +146,10 @@ class Monitor:
     def list_undelivered(self) -> list[Mask]:
         """Return the messages that each process awaits."""
         return [process.undelivered for process in self._at.values()]
+
+    def list_held(self, p: int) -> set[MessageId]:
+        """Return the messages that a process has received and not delivered."""
+        return {(message.sender, message.number) for message in self._at[p].held}
 
     def on_send(self, message: Message, step: Step) -> None:
         """Record a new message."""

@@ -6,10 +6,11 @@ where none may; and `rendezvous`, where a send and its receipts are one step.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from random import Random
 from typing import Any
 
+from precede.checker.core.explanation.dropped_messages import StateChange
 from precede.checker.core.identity import freeze_snapshot
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty
@@ -73,6 +74,8 @@ class Simulator:
         """For each receiver and sender, how many of the oldest packets the receiver's current state has refused."""
         # The history, for the result.
         self.schedule: list[Event] = []  # the events so far, from which the run can be replayed
+        self._history: dict[int, list[tuple[int, tuple[Any, ...], int]]] = {p: [] for p in self.processes}
+        """For each step of a process that may buffer: its number, its method and input, and the alternative taken."""
         self.backlog = 0  # the most packets that were in transit on one channel
         self.has_refused_send = False
 
@@ -203,6 +206,19 @@ class Simulator:
             if p not in self.monitor.down:
                 self.monitor.check_pasts(p, Step(self._states[p]))
 
+    def repeat_calls(self, p: int) -> Iterator[StateChange]:
+        """Make the calls of one process again, for its states: to keep them all would take too much memory."""
+        calls = MeteredCalls(self.model, WorkMeter(), lambda: None)
+        state = calls.call("start", p, len(self.processes))
+        for number, (method, *inputs), alternative in self._history[p]:
+            step = calls.list_steps(method, state, *inputs)[alternative]
+            yield StateChange(number, p, method, tuple(inputs), state, step.state, step.packets)
+            state = step.state
+
+    def _remember(self, p: int, alternative: int, *call: Any) -> None:
+        if not self.model.direct:
+            self._history[p].append((len(self.schedule), call, alternative))
+
     def _try_send(self, message: Message) -> bool:
         p = message.sender
         if not (steps := self._calls.list_steps("send", self._states[p], message)):
@@ -215,11 +231,13 @@ class Simulator:
             return False
         self._send_counts[p] += 1
         self.schedule.append(SendEvent(p, message.dests, alternative))
+        self._remember(p, alternative, "send", message)
         self.monitor.on_send(message, step)
         self._apply(p, step)
         for packet, receipt in receipts:
             channel = self._inboxes[packet.to][p]
             channel[:] = [other for other in channel if other is not packet]
+            self._remember(packet.to, 0, "receive", packet)
             self._apply(packet.to, receipt)
         return True
 
@@ -286,6 +304,7 @@ class Simulator:
         event = ReceiveEvent(p, (copy.message.sender, copy.message.number) if copy else None, alternative)
         # A `direct` model has no relays or signals, so the message identifies the packet. Others need its place too.
         self.schedule.append(event if self.model.direct else event._replace(sender=sender, place=index))
+        self._remember(p, alternative, "receive" if copy else "signal", packet)
         self._apply(p, steps[alternative])
         return True
 
@@ -297,6 +316,7 @@ class Simulator:
             return False
         alternative = self._choose(steps)
         self.schedule.append(InternalEvent(p, alternative))
+        self._remember(p, alternative, "internal")
         self.monitor.on_internal(p, steps[alternative])
         self._apply(p, steps[alternative])
         return True

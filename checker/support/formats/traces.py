@@ -19,9 +19,9 @@ def _line_fields(path: str) -> Fields:
     }
 
 
-def _chain_fields(path: str, meaning: str) -> Fields:
+def _chain_fields(path: str, meaning: str, kind: object = Added[list]) -> Fields:
     return {
-        path: (Added[list], meaning),
+        path: (kind, meaning),
         f"{path}[].step": (int, "the step that ran it; 0 for `start`"),
         f"{path}[].process": (int, "the process that ran it"),
         **_line_fields(path),
@@ -166,6 +166,7 @@ TRACE = Format(
         "reasons[].since": (list[str], "the messages that the process delivered after it passed this one over"),
         **_chain_fields("reasons[].chain", "the lines that gave the tests and the header their values"),
         **_chain_fields("reasons[].changes", "lines that changed the state of the process after the tests"),
+        **_chain_fields("reasons[].drop", "the line that left the message out of the state", NotRequired[list]),
         "reasons[].is_retested": (Added[bool], "whether the first test has run again since"),
         "reasons[].unrecorded": (NotRequired[list[str]], "code of the model that ran in the run, but is not recorded"),
         "reasons[].missed": (

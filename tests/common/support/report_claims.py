@@ -330,6 +330,17 @@ class ClaimReader:
     def read_deliveries_since(self, process, messages):
         return set(re.findall(ID, messages)) <= {message for _, message in self.run.delivered(process, self.tested)}
 
+    @reads(r"(\S+) is lost here:")
+    def read_title_of_drop(self, message):
+        return message == self.message
+
+    @reads(rf"  step (\d+) at (\d+), {SOURCE} (?:drops it|returns a state without it)")
+    def read_drop(self, step, process, line, text):
+        before, after = (" ".join(self.run.state(process, n).values()) for n in (int(step) - 1, int(step)))
+        before, after = (re.findall(ID, state).count(self.message) for state in (before, after))
+        arrives = self.run.steps[int(step)]["message"] == self.message
+        return after < before + arrives and self.has_run(int(step), line, text)
+
     @reads(r"No field of the final state of process (\d+) holds (\S+)\.")
     def read_absence(self, process, message):
         return message not in re.findall(ID, " ".join(self.run.state(process, self.end).values()))

@@ -162,11 +162,14 @@ function packet(value, marks) {
   return html("div", { class: "stored-packet" }, marked("b", value.message, within(marks, "message"), "leaf"), header);
 }
 
-// A list of packets or messages. One that only moves to another index has not changed.
+// A list of packets, messages or structs around them. One that only moves to another index has not changed.
 function buffer(list, marks) {
   const before = Array.isArray(unwrap(marks.before)) ? unwrap(marks.before) : list;
-  const kept = list.map((item, i) => html("li", {}, renderPart(item, { ...within(marks, i), before: before.find((old) => same(old, item)) ?? ABSENT })));
-  const gone = before.filter((old) => !list.some((item) => same(old, item))).map((item) => goneEntry(item, show(isPacket(item) ? item.message : item), marks));
+  const left = before.filter((old) => !list.some((item) => same(old, item)));
+  // An entry whose other fields have changed is still that of its message.
+  const olds = list.map((item) => before.find((old) => same(old, item)) ?? left.find((old) => !isPacket(old) && same(messageOfEntry(old), messageOfEntry(item))) ?? ABSENT);
+  const kept = list.map((item, i) => html("li", {}, renderPart(item, { ...within(marks, i), before: olds[i] })));
+  const gone = left.filter((old) => !olds.includes(old)).map((item) => goneEntry(item, show(messageOfEntry(item) || item), marks));
   return html("ul", { class: "entries" }, kept, gone);
 }
 
@@ -276,7 +279,15 @@ function isPacket(value) {
 }
 
 function isBuffer(value) {
-  return Array.isArray(value) && value.length > 0 && value.every((item) => isPacket(item) || isMessage(item));
+  return Array.isArray(value) && value.length > 0 && value.every((item) => messageOfEntry(item));
+}
+
+// The message of a buffer's entry: a message, a packet, or a struct or tuple with one of these and other fields.
+function messageOfEntry(item) {
+  const read = (value) => (isPacket(value) ? value.message : isMessage(value) && value);
+  const fields = isRecord(item) ? fieldsOf(unwrap(item)).map(([, field]) => field) : Array.isArray(item) ? item : [];
+  const messages = fields.map(read).filter(Boolean);
+  return read(item) || (fields.length > 1 && messages.length === 1 && messages[0]);
 }
 
 export function isRecord(value) {

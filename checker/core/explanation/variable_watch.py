@@ -8,51 +8,59 @@ from contextlib import suppress
 from types import FrameType
 from typing import Any, NamedTuple
 
-from precede.checker.core.code.reach import CHECKER_FOLDER
-from precede.checker.core.loading.named_files import find_scope
-from precede.checker.core.loading.prints import discard_prints, user_code_lock
-from precede.checker.core.model_calls.hidden_state import isolate_caches
-from precede.checker.core.model_calls.values import copy_value
-from precede.checker.core.trace.values import Value, encode
 from precede.checker.imports.scope import enter_scope
 from precede.models import Model, Step
+from ..code.reach import CHECKER_FOLDER
+from ..loading.named_files import find_scope
+from ..loading.prints import discard_prints, user_code_lock
+from ..model_calls.hidden_state import isolate_caches
+from ..model_calls.values import copy_value
 
 MAX_LINES = 5000
-"""A call that executes more lines is not watched to its end, and so gives no changes."""
+"""A call that executes more lines is not watched to its end: it `is_cut`."""
 STATE = ""
 """In place of the name of a variable: a whole state."""
+RESULT = "return"
+"""In place of the name of a variable: a value that a function returns."""
 
 
 class Change(NamedTuple):
-    """A line has given a variable another encoded value. `old` is None if it had none."""
+    """A line has given a variable a value with another description. `old` is None if it had none."""
 
     file: str
     line: int
     variable: str
-    old: Value
-    new: Value
+    old: Any
+    new: Any
 
 
 class VariableWatch:
     """Watches the state, and the local variables for whose name and value `is_watched` is true.
 
+    Values are compared by what `describe` returns for them and their depth: 0 for a state, and 1 for a variable.
     After `repeat`, `alternatives` is the number of steps that the call gave. The `changes` are those of all of them.
     """
 
-    def __init__(self, is_watched: Callable[[str, object], bool], classes: frozenset[str]) -> None:
+    def __init__(
+        self,
+        is_watched: Callable[[str, object], bool],
+        describe: Callable[[Any, int], Any],
+        watches_results: bool = False,
+    ) -> None:
         self.changes: list[Change] = []
         self.alternatives = 0
-        self._is_watched, self._classes = is_watched, classes
-        self._frames: dict[FrameType, tuple[int, dict[str, Value]]] = {}  # the running line, and the values before it
+        self.is_cut = False
+        self._is_watched, self._describe, self._watches_results = is_watched, describe, watches_results
+        self._frames: dict[FrameType, tuple[int, dict[str, Any]]] = {}  # the running line, and the values before it
         self._lines = 0
 
     def repeat(self, model: Model, method: str, arguments: tuple[Any, ...]) -> None:
         """Call the method with copies of its arguments, of which the first is the state."""
         self._state, *inputs = map(copy_value, arguments)
-        self._encoded_state = encode(self._state, classes=self._classes)
+        self._described_state = self._describe(self._state, 0)
         self._is_mutable = self._state is not arguments[0]
         other_tracer = sys.gettrace()
-        # A variable may hold anything, also what cannot be encoded. Then no line is known.
+        # A variable may hold anything, also what cannot be described. Then no line is known.
         with (
             user_code_lock,
             enter_scope(find_scope(model)),
@@ -66,7 +74,8 @@ class VariableWatch:
                 self.alternatives = 1 if isinstance(steps, Step) else len(list(steps))
             finally:
                 sys.settrace(other_tracer)
-        if not self.alternatives or self._lines > MAX_LINES:
+        self.is_cut = self._lines > MAX_LINES
+        if not self.alternatives:
             self.changes.clear()
 
     def _on_call(self, frame: FrameType, event: str, argument: object) -> Any:
@@ -90,16 +99,20 @@ class VariableWatch:
             Change(file, line, name, old.get(name), new[name]) for name in new if new[name] != old.get(name)
         ]
         if isinstance(result, Step):
-            self.changes.append(Change(file, line, STATE, None, encode(result.state, classes=self._classes)))
+            self.changes.append(Change(file, line, STATE, None, self._describe(result.state, 0)))
+        elif event == "return" and self._watches_results and self._is_watched(RESULT, result):
+            is_state = type(result) is type(self._state) and type(result).__module__ != "builtins"
+            old_state = self._described_state if is_state else None
+            self.changes.append(Change(file, line, RESULT, old_state, self._describe(result, 1)))
         self._frames[frame] = frame.f_lineno, new
         return self._on_line
 
     def _compare_state(self, frame: FrameType) -> None:
-        if self._is_mutable and (new := encode(self._state, classes=self._classes)) != self._encoded_state:
+        if self._is_mutable and (new := self._describe(self._state, 0)) != self._described_state:
             line, _ = self._frames[frame]
-            self.changes.append(Change(frame.f_code.co_filename, line, STATE, self._encoded_state, new))
-            self._encoded_state = new
+            self.changes.append(Change(frame.f_code.co_filename, line, STATE, self._described_state, new))
+            self._described_state = new
 
-    def _read_variables(self, frame: FrameType) -> dict[str, Value]:
+    def _read_variables(self, frame: FrameType) -> dict[str, Any]:
         variables = frame.f_locals.items()
-        return {name: encode(value, 1, self._classes) for name, value in variables if self._is_watched(name, value)}
+        return {name: self._describe(value, 1) for name, value in variables if self._is_watched(name, value)}
