@@ -1,6 +1,7 @@
 """Adds the samples of `search.beyond` to the outcome of a check that holds at the default bound.
 
-They are taken only when the text or the JSON gets to them, so the command has printed its verdict by then.
+They are taken only when the text or the JSON gets to them, so the command has printed its verdict by then. With
+--strict they are taken first, and `StrictOutcome` has the verdict that they lead to.
 """
 
 from __future__ import annotations
@@ -14,21 +15,26 @@ from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
+from precede.checker.core.external import NO_FAILURE
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading.model_frames import limit_model_calls
 from precede.checker.core.property_records import MINIMALITY
-from precede.checker.render.report import CONTROL_CHARACTERS, fit_lines
+from precede.checker.core.result import Counterexample, Result
+from precede.checker.render.report import CONTROL_CHARACTERS, STYLES, fit_lines
 from precede.checker.search.outcome import CheckOutcome
+from precede.checker.support.hooks import beyond_failure_handlers
 from precede.checker.support.options import changed_fields, flag_of
 from precede.checker.support.progress import ProgressLine, counted, text_callback
 from precede.checker.support.shell import format_command
+from precede.checker.support.verdicts import Verdict
 from .check_options import ACCEPTED, CheckOptions, Mode
 
 if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
     from precede.checker.search.beyond import LargerBound, Sample
 
-REPEATED_FIELDS = ACCEPTED[Mode.DIRECTED] - {"model", "processes", "search", "time_limit"}
+REPEATED_FIELDS = ACCEPTED[Mode.DIRECTED] - {"model", "processes", "sends", "search", "time_limit"}
 """The user's options that the command for a failing run repeats."""
 
 
@@ -52,11 +58,22 @@ class OutcomeWithSamples(CheckOutcome):
         with limit_model_calls(options.answer_limit), self.progress or nullcontext(), watch:
             return sample_beyond(problem, larger, watch, text_callback(self.progress))
 
+    @property
+    def failed_sample(self) -> Sample | None:
+        """The sample with a violation or an error, if there is one."""
+        return next((sample for sample in self.samples if sample.failure or sample.error), None)
+
+    @cached_property
+    def trace(self) -> Trace | None:
+        """The failing run beyond the bound, if there is one."""
+        return self.failed_sample.failure if self.failed_sample else None
+
     def lines(self) -> Iterator[str | Text]:
         """Yield the text for the bound, and then a failing run beyond it, or else what was sampled."""
-        yield from super().lines()
-        if self.samples and (last := self.samples[-1]).failure:
-            yield from self._failure_lines(last.failure, last.bound)
+        yield from self.bound_lines()
+        if self.failed_sample:
+            yield Text()
+            yield from self.failure_lines(self.failed_sample)
             return
         passed = [sample.bound for sample in self.samples if not sample.stopped]
         if passed:
@@ -70,16 +87,35 @@ class OutcomeWithSamples(CheckOutcome):
                 reason = CONTROL_CHARACTERS.sub("\ufffd", sample.stopped)
                 yield Text(f"not sampled with {sample.bound.processes} processes, {sample.bound.sends} sends: {reason}")
 
-    def _failure_lines(self, trace: Trace, bound: LargerBound) -> Iterator[Text]:
+    def bound_lines(self) -> Iterator[str | Text]:
+        """Yield the text of the exhaustive search alone."""
+        return CheckOutcome(self.problem, self.result, self.verbose).lines()
+
+    def failure_lines(self, sample: Sample) -> Iterator[Text]:
+        """Yield the report of a failed sample, which ends with what the user can do."""
         from precede.checker.render.run_report import counterexample_lines
 
-        what = "it ends in an error" if trace.failure else f"{trace.property_label} is violated"
-        size = f"{trace.bounds.processes} processes and {counted(_count_sends(trace), 'send')}"
-        yield from fit_lines(["", Text(f"BUT A RUN BEYOND THIS BOUND FAILS: {what}, with {size}", style="bold red")])
-        yield from counterexample_lines(trace, self.verbose)
-        yield Text()
-        yield Text("the model fails beyond the bound; to get that as the verdict and the exit code:", style="bold red")
-        yield Text(f"  {self._format_command(bound)}")
+        trace = sample.failure
+        what = f"{trace.property_label} is violated" if trace and not sample.error else "it ends in an error"
+        headline = f"BUT A RUN BEYOND THIS BOUND FAILS: {what}, with {_describe_size(sample)}"
+        yield from fit_lines([Text(headline, style="bold red")])
+        if trace:
+            yield from counterexample_lines(trace, self.verbose)
+        if sample.error and not (trace and trace.steps):
+            yield from fit_lines(["", CONTROL_CHARACTERS.sub("\ufffd", str(sample.error))])
+        strict = "--strict" if self.progress else "strict=True"  # only the command has a progress line
+        advice = f"the model fails beyond the bound; {strict} makes that the verdict"
+        yield from fit_lines(["", Text(advice, style="bold red"), self.suggest_limit(sample)])
+
+    def suggest_limit(self, sample: Sample) -> str:
+        """Say how to keep the samples within the number of processes or sends that the failing run exceeds."""
+        bounds, (processes, _) = self.problem.bounds, _measure(sample)
+        name = "processes" if processes > bounds.processes else "sends"
+        limit = getattr(bounds, name)
+        advice = f"if it is made for only {limit} {name}, write `{name} = {limit}` in the class"
+        if self.options.strict and name == "sends":
+            return advice
+        return f"{advice}, or give {f'--{name} ' if self.progress else f'{name}='}{limit}"
 
     def _format_command(self, bound: LargerBound) -> str:
         """Return the command that takes the runs of a sample; the Python call, if it needs a class or a function."""
@@ -98,23 +134,98 @@ class OutcomeWithSamples(CheckOutcome):
         if not self.samples:
             return super().as_json()
         samples = [sample.bound._asdict() | {"stopped": sample.stopped} for sample in self.samples]
-        return super().as_json() | {"beyond": {"samples": samples, "failure": self._describe_failure(self.samples[-1])}}
+        failure = self._describe_failure(self.failed_sample) if self.failed_sample else None
+        return super().as_json() | {"beyond": {"samples": samples, "failure": failure}}
 
-    def _describe_failure(self, sample: Sample) -> dict[str, Any] | None:
-        if (trace := sample.failure) is None:
-            return None
-        assert trace.violation is not None
+    def _describe_failure(self, sample: Sample) -> dict[str, Any]:
+        trace, (processes, sends) = sample.failure, _measure(sample)
+        violation = trace.violation if trace else None
         return {
-            "property": trace.violation.property,
-            "explanation": trace.violation.explanation,
-            "processes": trace.bounds.processes,
-            "sends": _count_sends(trace),
-            "trace_length": len(trace.steps),
+            "property": violation.property if violation else NO_FAILURE,
+            "explanation": violation.explanation if violation else str(sample.error),
+            "processes": processes,
+            "sends": sends,
+            "trace_length": len(trace.steps) if trace else 0,
             "command": self._format_command(sample.bound),
         }
 
 
-def _count_sends(trace: Trace) -> int:
-    """Count the sends of a run, with one in which the model fails."""
+def apply_strictly(outcome: OutcomeWithSamples) -> JobResult:
+    """Take the samples, and let them decide the verdict. Raises the error of a model or a property that fails in one.
+
+    The verdict is "incomplete" if a sample was given up, so that a slow machine passes no more than a fast one.
+    """
+    result, sample, trace = outcome.result, outcome.failed_sample, outcome.trace
+    if sample and (error := sample.error):
+        error.args = (f"{error}; that is beyond the bound: {outcome.suggest_limit(sample)}",)
+        raise error
+    if trace and (found := trace.violation):
+        witness = Counterexample(trace.schedule, found.explanation, found.process, found.message, found.before)
+        properties = tuple(
+            replace(old, verdict=Verdict.VIOLATED, witness=witness, note="") if old.name == found.property else old
+            for old in result.properties
+        )
+        notes = (*result.notes, f"{found.property} is violated only beyond the bounds, in a sampled run")
+        return StrictOutcome(outcome, replace(result, properties=properties, shortest=False, notes=notes))
+    if stopped := next((sample.stopped for sample in outcome.samples if sample.stopped), None):
+        return StrictOutcome(outcome, replace(result, complete=False, stopped=stopped))
+    return outcome
+
+
+@dataclass(frozen=True, repr=False)
+class StrictOutcome(JobResult):
+    """A check that holds within its bound, and whose samples make the `result` "violated" or "incomplete"."""
+
+    sampled: OutcomeWithSamples
+    result: Result
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of the result."""
+        return self.result.exit_code
+
+    @property
+    def trace(self) -> Trace | None:
+        """The failing run beyond the bound, if there is one."""
+        return self.sampled.trace
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the document of `--json`. Its bounds and counts are those of the exhaustive search."""
+        return self.result.as_json() | {"beyond": self.sampled.as_json()["beyond"]}
+
+    def lines(self) -> Iterator[str | Text]:
+        """Yield the verdict, the failing run if there is one, and the result within the bound."""
+        from precede.checker.render.run_report import counterexample_lines
+
+        sample, trace, style = self.sampled.failed_sample, self.trace, STYLES[self.result.verdict]
+        if sample and trace:
+            verdict = f"violated: {trace.property_label}; in a run beyond the bound, with {_describe_size(sample)}"
+            yield from fit_lines([Text(verdict, style=style)])
+            yield from counterexample_lines(trace, self.sampled.verbose)
+            yield from fit_lines(["", self.sampled.suggest_limit(sample)])
+        else:
+            verdict = f"incomplete: the runs beyond the bound were not all sampled: {self.result.stopped}"
+            yield from fit_lines([Text(verdict, style=style)])
+        # Indented and without colour, so that neither a reader nor a script takes its "holds" for the verdict.
+        yield from fit_lines(["", "within the bound:", *(f"  {line}" for line in self.sampled.bound_lines())])
+
+
+def _measure(sample: Sample) -> tuple[int, int]:
+    """Count the processes and the sends of a failing run, with a send that fails. Without a run, give the bound."""
+    if (trace := sample.failure) is None:
+        return sample.bound.processes, sample.bound.sends
     fails_in_send = trace.failing_step is not None and trace.failing_step.label.startswith("send")
-    return sum(step.is_send for step in trace.steps) + fails_in_send
+    return trace.bounds.processes, sum(step.is_send for step in trace.steps) + fails_in_send
+
+
+def _describe_size(sample: Sample) -> str:
+    processes, sends = _measure(sample)
+    return f"{processes} processes and {'' if sample.failure else 'at most '}{counted(sends, 'send')}"
+
+
+def announce_failure(report: JobResult) -> None:
+    """Tell the `beyond_failure_handlers` of a failing run that the verdict does not show."""
+    if isinstance(report, OutcomeWithSamples) and report.failed_sample:
+        for handler in beyond_failure_handlers[-1:]:
+            lines = [f"{report.result.model} holds within its bound", *report.failure_lines(report.failed_sample)]
+            handler("\n".join(map(str, lines)))

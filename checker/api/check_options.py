@@ -246,6 +246,12 @@ class CheckOptions(LimitOptions, ProblemOptions):
         "N",
         section=Section.SEARCH,
     )
+    strict: bool = option(
+        False,
+        "For CI: a run that fails beyond the bound decides the verdict and the exit code. Such runs are then sampled "
+        "even with --sends.",
+        section=Section.SEARCH,
+    )
     sizes: bool = option(
         False,
         "Instead of checking properties, measure the control information of every distinct packet: in the paper's"
@@ -289,6 +295,10 @@ class CheckOptions(LimitOptions, ProblemOptions):
                 refuse_options(self, [name], f"needs {needed.value}")
         if self.sends == "auto" and (mode is not Mode.EXPLORE or self.search == "random"):
             raise UsageError(f"--sends auto cannot be used with {mode.value or '--search random'}; give a number")
+        if self.strict:
+            refuse_options(self, ("scenario", "program", "replica"), "cannot be used with --strict")
+        if self.search == "random":
+            refuse_options(self, ["strict"], "cannot be used with --search random")
         if mode is Mode.Z3:
             validate(self, Z3_RULES)
 

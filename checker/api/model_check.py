@@ -93,10 +93,13 @@ def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | N
             hint = outcome.hint or suggest_self_messages(problem, checked.name, checked.witness.schedule)
             outcome = replace(outcome, hint=hint)
     result = qualify_unbreakable_order(outcome.result)
-    if result.verdict == Verdict.HOLDS and options.samples_beyond and not problem.calls.loaded.built_in:
-        from .beyond_bound import OutcomeWithSamples
+    is_sampled = options.strict or (options.samples_beyond and not problem.calls.loaded.built_in)
+    if result.verdict == Verdict.HOLDS and is_sampled:
+        from .beyond_bound import OutcomeWithSamples, apply_strictly
 
-        return OutcomeWithSamples(problem, result, options.verbose, options=options, progress=progress)
+        problem = replace(problem, bounds=result.bounds)  # they differ after --sends auto
+        sampled = OutcomeWithSamples(problem, result, options.verbose, options=options, progress=progress)
+        return apply_strictly(sampled) if options.strict else sampled
     return outcome if result == outcome.result else replace(outcome, result=result)
 
 
@@ -189,7 +192,8 @@ def _run_search(
             progress.log(f"this check is slow: every call is repeated to test that it is deterministic, since {reason}")
 
     is_auto, is_named = options.sends == "auto", bool(options.properties)
-    return Sampler(problem, series, is_auto, is_named, progress, options.samples_first).run(search, report)
+    sampler = Sampler(problem, series, is_auto, is_named, progress, options.samples_first, options.verbose)
+    return sampler.run(search, report)
 
 
 def _name_suspected_violations(
@@ -254,6 +258,7 @@ def check(
     seed: int = CheckOptions.seed,
     walks: int = CheckOptions.walks,
     runs: int | None = None,
+    strict: bool = False,
     sizes: bool = False,
     silence: int | None = None,
     verbose: bool = False,
@@ -272,7 +277,8 @@ def check(
     `PrecedeError`, with the command's one-line message.
 
     If your own model holds and `sends` is not given, a few runs beyond the bound are sampled. `beyond["failure"]`
-    describes one that fails, or is None; the verdict stays that of the bound.
+    describes one that fails, or is None, and `trace` has that run. The verdict stays that of the bound, unless you give
+    `strict=True`, which samples even with `sends`.
 
     `sends="auto"` checks 1, 2, ... sends until a violation or a limit (by default 60 seconds), and answers for the last
     bound that it finished. If a limit stops any other check, `completed` has the largest bound that was finished.
@@ -296,4 +302,8 @@ def check(
             raise_if_interrupted(result.stopped)
         save_trace(result.trace, trace)
         save_other_traces(report, trace)
+        if result.json.get("beyond"):
+            from .beyond_bound import announce_failure
+
+            announce_failure(report)
     return result

@@ -173,8 +173,4 @@ class Checked(str, ResultAttributes):
         return str(self)
 
     def _repr_html_(self) -> str:
-        if (self.json.get("beyond") or {}).get("failure"):  # only the text has that run
-            from html import escape
-
-            return f"<pre>{escape(self)}</pre>"
         return html_renderers[-1](self)  # for notebooks; a hook, since pages belong to a higher layer

@@ -8,20 +8,19 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
-from precede.checker.core.identity import is_identical
 from precede.checker.core.limits import LimitMonitor
-from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import property_name
-from precede.checker.support.errors import PrecedeError
+from precede.checker.core.trace.data import BEYOND_SOURCE, Trace
+from precede.checker.support.errors import ModelError, PrecedeError, PropertyError
+from precede.models import Model
+from .directed.call_cache import CachedCalls
 from .directed.search import GuidedSearch
 from .directed.shrinking import Shrinker
 from .explicit.searches.search import record_early_stop
-
-if TYPE_CHECKING:
-    from precede.checker.core.trace import Trace
+from .failures import FailingRun, Failure
 
 MAX_STEPS = 4_000
 """No further run of a sample begins after so many steps. Only models with relays or signals get there."""
@@ -53,19 +52,25 @@ MORE_PROCESSES = LargerBound(processes=5, sends=8, runs=20)
 class Sample:
     """The runs that were taken at one `bound`. `failure` is one that violates a property, or in which the model raises.
 
-    `stopped` says why the sample was given up, if it was.
+    `error` is that of the model or a property. It has no run if `start` raises, for example. `stopped` says why the
+    sample was given up, if it was.
     """
 
     bound: LargerBound
     failure: Trace | None = None
     stopped: str | None = None
+    error: Failure | None = None
+
+
+def _read_declarations(model: Model) -> dict[str, int]:
+    """Return the numbers `processes` and `sends`, as far as the model's class declares them."""
+    attributes = {name: getattr(model, name, None) for name in ("processes", "sends")}
+    return {name: value for name, value in attributes.items() if isinstance(value, int)}
 
 
 def list_larger_bounds(problem: Problem, has_fixed_processes: bool) -> list[LargerBound]:
     """Return the bounds to sample. They exceed no number that the user, the model or its groups have fixed."""
-    bounds, model = problem.bounds, problem.calls.model
-    attributes = {name: getattr(model, name, None) for name in ("processes", "sends")}
-    declared = {name: value for name, value in attributes.items() if isinstance(value, int)}
+    bounds, declared = problem.bounds, _read_declarations(problem.calls.model)
     # A default setting is chosen for one number of processes.
     has_fixed_processes |= bool(bounds.groups or problem.calls.loaded.check_defaults or "processes" in declared)
     larger = []
@@ -88,15 +93,12 @@ def sample_beyond(
         with record_early_stop(watch):
             try:
                 _take_runs(problem, sample, bound.runs, watch, on_text)
+            except (ModelError, PropertyError) as error:
+                _record_error(problem, sample, error, watch)
             except PrecedeError as error:
-                # With more processes, an exception usually shows only that the model is written for three.
-                if bound.processes == problem.bounds.processes and error.trace is not None:
-                    sample.failure = error.trace
-                    sample.bound = bound._replace(runs=sample.bound.runs + 1)
-                else:
-                    sample.stopped = str(error)
+                sample.stopped = str(error)
         sample.stopped = sample.stopped or watch.reason
-        if sample.failure or watch.reason:
+        if sample.failure or sample.error or watch.reason:
             break
     return samples
 
@@ -106,22 +108,37 @@ def _take_runs(
 ) -> None:
     """Fill in a sample with at most so many runs. Raises the errors of the model and the properties."""
     bounds = replace(problem.bounds, processes=sample.bound.processes, sends=sample.bound.sends)
-    has_more_processes = bounds.processes > problem.bounds.processes
     search = GuidedSearch(replace(problem.calls.loaded, inherited_steps=()), bounds, problem.properties)
     stats = search.statistics
     for _ in search.take_runs(runs, watch, ends_early=False):
         sample.bound = sample.bound._replace(runs=stats.runs)
         on_text(f"beyond the bound: {stats.runs} of {runs} runs of {bounds.processes} processes")
-        # With more processes, a later run may still show that the model cannot run with them.
-        if stats.steps >= MAX_STEPS or (stats.found and not has_more_processes):
+        if stats.steps >= MAX_STEPS or stats.found:
             break
-    if not stats.found:
-        return
-    failure = _shrink_shortest(problem, search, watch, on_text)
-    if has_more_processes and failure.bounds.sends == 1 and _ignores_process_count(problem.calls, search.calls):
-        sample.stopped = "the model ignores the number of processes, and even a single message goes wrong"
+    if stats.found:
+        sample.failure = _shrink_shortest(problem, search, watch, on_text)
+
+
+def _record_error(problem: Problem, sample: Sample, error: Failure, watch: LimitMonitor) -> None:
+    """Give a sample the error that has ended it, and the shrunk run to that error."""
+    from .directed.failure_shrinking import shrink_failure
+
+    sample.bound = sample.bound._replace(runs=sample.bound.runs + 1)
+    sample.error = error
+    if isinstance(error.report, FailingRun):
+        calls = _fix_processes(CachedCalls(problem.calls.loaded, error.report.start.bounds))
+        with record_early_stop(watch):
+            sample.error = error = shrink_failure(error, problem.properties, watch.is_interrupted, calls)
+    if isinstance(error.report, FailingRun):
+        error.report = replace(error.report, bare_trace=replace(error.report.bare_trace, source=BEYOND_SOURCE))
+        sample.failure = error.trace
     else:
-        sample.failure = failure
+        sample.stopped = str(error)
+
+
+def _fix_processes(calls: CachedCalls) -> CachedCalls | None:
+    """Return the `fixed_calls` of a shrinker, so that it keeps the number of processes that a model declares."""
+    return calls if "processes" in _read_declarations(calls.model) else None
 
 
 def _shrink_shortest(
@@ -133,12 +150,7 @@ def _shrink_shortest(
     loaded, shrunk = search.calls.loaded, []
     for item in problem.properties:
         if found := search.statistics.found.get(property_name(item)):
-            shrinker = Shrinker(loaded, item, watch.is_interrupted, on_text)
+            shrinker = Shrinker(loaded, item, watch.is_interrupted, on_text, _fix_processes(search.calls))
             shrunk.append((shrinker.shrink(shrinker.replay(search.bounds, found.schedule)), item))
     run, item = min(shrunk, key=lambda pair: len(pair[0].schedule))
-    return record_found_run(loaded, run, item, "precede check")
-
-
-def _ignores_process_count(fewer: ModelCalls, more: ModelCalls) -> bool:
-    """Return whether each process starts in the same state, however many there are."""
-    return all(is_identical(fewer.start(p), more.start(p)) for p in range(1, fewer.bounds.processes + 1))
+    return record_found_run(loaded, run, item, BEYOND_SOURCE)

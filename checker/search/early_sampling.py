@@ -46,7 +46,7 @@ QUICK_STEP_WORK, FULL_STEP_WORK = 2, 4
 AUTO_SENDS = 20
 """With --sends auto: the most sends of a directed run, enough to overflow small counters and buffers."""
 QUIET_SECONDS = 1.0
-"""A check that is not long shows no violation before this time: most end by then, and would show it twice."""
+"""A check that is not long shows no violation before this time: most end by then."""
 
 
 class _Sampled(Stop):
@@ -60,7 +60,7 @@ class Sampler:
     """Samples runs of a problem in pauses of its exhaustive search, or with `is_auto` of those of its `series`.
 
     `is_named` says that the user has chosen the properties. `line` shows the violations that end nothing, which is
-    all that happens unless it `may_sample`.
+    all that happens unless it `may_sample`. If the result `is_verbose`, they are only named, since it will show more.
     """
 
     def __init__(
@@ -71,9 +71,10 @@ class Sampler:
         is_named: bool,
         line: ProgressLine | None = None,
         may_sample: bool = True,
+        is_verbose: bool = False,
     ) -> None:
         self._problem, self._series, self._is_auto, self._is_named = problem, series, is_auto, is_named
-        self._line, self._may_sample = line, may_sample
+        self._line, self._may_sample, self._is_verbose = line, may_sample, is_verbose
         self._quiet_until = search_time() + QUIET_SECONDS
         self._properties = {property_name(item): item for item in problem.properties}
         # A mere waste must not end a check that could still find a wrong or missing delivery.
@@ -86,6 +87,7 @@ class Sampler:
         self._found: dict[str, PropertyResult] = {}
         """Those runs and the violating directed runs, shrunk."""
         self._announced: dict[str, PropertyResult] = {}
+        self._printed: tuple[tuple[str, Schedule], ...] = ()  # as in `CheckOutcome`
 
     def run(self, check: Callable[[OnProgress], CheckOutcome], on_progress: OnProgress = None) -> CheckOutcome:
         """Run the exhaustive `check`. Raises its errors, and that of a sampled run in which the user's code fails."""
@@ -97,12 +99,12 @@ class Sampler:
             self._pause(progress)
 
         try:
-            return self._complete(check(pause))
+            return replace(self._complete(check(pause)), printed=self._printed)
         except _Sampled as sampled:
             found = sampled.found
         if isinstance(found, PrecedeError):
             raise found
-        return replace(found, result=replace(found.result, seconds=search_time() - started))
+        return replace(found, result=replace(found.result, seconds=search_time() - started), printed=self._printed)
 
     @cached_property
     def _search(self) -> GuidedSearch:
@@ -200,7 +202,10 @@ class Sampler:
             return
         violations = self._announced | self._list_violations()
         for name, schedule in self._violated_in_search.items():
-            if schedule and name in self._properties and name not in violations:
+            if not schedule or name not in self._properties or name in self._announced or name in self._found:
+                continue
+            # Of two runs of one length, the search's own is likely to be that of the result.
+            if name not in violations or len(schedule) <= (violations[name].trace_length or 0):
                 with suppress(PrecedeError):  # the search will report it
                     bounds = self._search.bounds
                     run = Run(ModelCalls(self._problem.calls.loaded, bounds), bounds, self._problem.scenario)
@@ -210,9 +215,17 @@ class Sampler:
             return
         self._announced = violations
         for name in new:
-            self._line.log(self._report({name: violations[name]}).format_known_violation())
+            self._log_violation(self._line, violations[name])
         left = ", ".join(name for name in list_sought(self._properties) if name not in violations)
         self._line.log(f"the check goes on{f' for {left}' if left else ''}; Ctrl-C ends it with this result")
+
+    def _log_violation(self, line: ProgressLine, found: PropertyResult) -> None:
+        assert found.witness is not None
+        summary = f"found so far: {found.name} is violated"
+        if self._is_verbose:
+            line.log(summary)
+        elif line.log_finding(summary, lambda: self._report({found.name: found}).format_known_violation()):
+            self._printed += ((found.name, found.witness.schedule),)
 
     def _report(self, violations: dict[str, PropertyResult]) -> CheckOutcome:
         """Return the outcome of a check that has found these violations, and nothing else."""

@@ -12,9 +12,9 @@ from rich.text import Text
 
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem import Problem
-from precede.checker.core.result import Result
+from precede.checker.core.result import Result, Schedule
 from precede.checker.render.check_report import result_lines
-from precede.checker.render.report import CONTROL_CHARACTERS, shortest_violation
+from precede.checker.render.report import CONTROL_CHARACTERS, fit_lines, shortest_violation
 from precede.checker.support.errors import ConfigurationError, ModelError, PrecedeError, PropertyError
 
 if TYPE_CHECKING:
@@ -31,6 +31,8 @@ class CheckOutcome(JobResult):
     """Whether the text includes initial states, default readings, counts, labels and notes on the engine."""
     hint: str | None = None
     """A line that comes before the verdict, since the violation may be due to an option and not to the model."""
+    printed: tuple[tuple[str, Schedule], ...] = ()
+    """The property and the run of each counterexample that was printed during the search, and is not repeated."""
 
     @property
     def exit_code(self) -> int:
@@ -76,9 +78,17 @@ class CheckOutcome(JobResult):
             from precede.checker.core.explanation.model_prints import format_prints
             from precede.checker.render.run_report import counterexample_lines
 
-            run = counterexample_lines(trace, self.verbose)
+            run = self._refer_to_printed(trace) or counterexample_lines(trace, self.verbose)
             run += format_prints(self.problem.calls, trace.bounds, trace.schedule, self.problem.scenario)
         yield from result_lines(self.result, model.title, self.verbose, model, run)
+
+    def _refer_to_printed(self, trace: Trace) -> list[Text]:
+        """Return the lines that stand for a counterexample; none unless one that is as short was printed before."""
+        printed = dict(self.printed).get(trace.violation.property) if trace.violation else None
+        if printed is None or len(printed) > len(trace.steps):
+            return []
+        other = "" if printed == trace.schedule else "; --trace and --open give another, which is no shorter"
+        return fit_lines(["", f"a counterexample for {trace.property_label} is shown above{other}"])
 
     def format_known_violation(self) -> str:
         """Return the shortest counterexample as plain text, for a check that goes on."""

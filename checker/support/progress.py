@@ -120,6 +120,19 @@ class ProgressLine:
             self._stream.write(f"{CLEAR if self._enabled else ''}{line}\n")
             self._stream.flush()
 
+    def log_finding(self, summary: str, report: Callable[[], str]) -> bool:
+        """Log a part of the result early, and return whether the result may now leave it out.
+
+        That is so if the result goes to the same terminal, pipe or file. Otherwise only the `summary` is logged.
+        """
+        is_shared = False
+        with suppress(OSError, ValueError, AttributeError):
+            mine, output = os.fstat(self._stream.fileno()), os.fstat(sys.stdout.fileno())
+            # On Windows, pipes and consoles all have the inode 0.
+            is_shared = os.path.samestat(mine, output) if mine.st_ino else self._stream.isatty() and sys.stdout.isatty()
+        self.log(report() if is_shared else summary)
+        return is_shared
+
     def update(self, text: str) -> None:
         """Replace the progress line by `text`, at most ten times a second."""
         if time.monotonic() - self._last >= REFRESH_SECONDS:

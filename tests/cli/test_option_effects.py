@@ -101,6 +101,7 @@ BENCHMARKS = (
 DEBUGGER = ("precede.checker.core.trace.debugging:debug_step",)
 NO_DIAGRAM = {"--ascii": "this mode prints no diagram"}
 NO_SYMMETRY = {"--no-symmetry": "it asks for what this search does anyway"}
+NO_SAMPLES = {"--strict": "nothing is sampled after a violation; a mode of its own tries it"}
 NO_THOUSANDS = {"--thousands": "no position of this log has grouped digits"}
 NO_SPARK = dict.fromkeys(("--master", "--memory"), "a mode of its own tries it")
 NOT_REACHED = {"--json": "the test stops before there is a result"}
@@ -141,18 +142,19 @@ QUICK_MODES = [
     Mode("audit log.csv", only=("--window", "--diagrams", "--gaps", "--set", "--delimiter")),
 ]
 SLOW_MODES = [
-    Mode(f"check {NULL}"),
+    Mode(f"check {NULL}", unseen=NO_SAMPLES),
+    Mode("check bss --sends 2", only=("--strict",)),
     Mode("check sa --sends 2 --crash 1", only=("--set", "--restart", "--partial-sends")),
     Mode("check rst --sends 2 --reading RST-1a", only=("--reading",), values={"--reading": "RST-1b"}),
-    Mode(f"check {NULL} --engine states", unseen=NO_SYMMETRY),
-    Mode(f"check {NULL} --engine histories"),
-    Mode(f"check {NULL} --search dfs", unseen=NO_SYMMETRY),
+    Mode(f"check {NULL} --engine states", unseen=NO_SYMMETRY | NO_SAMPLES),
+    Mode(f"check {NULL} --engine histories", unseen=NO_SAMPLES),
+    Mode(f"check {NULL} --search dfs", unseen=NO_SYMMETRY | NO_SAMPLES),
     Mode("check rst --sends 2 --search random --walks 20", unseen=NO_DIAGRAM | NO_SYMMETRY),
     Mode(f"check {NULL} --search directed --runs 50"),
     Mode("check rst --engine z3 --steps 3", unseen=NO_DIAGRAM, volatile=SECONDS),
     Mode("check rst --sends 2 --sizes"),
     Mode("check rst --sends 1 --silence 1", {"--sends": "2", "--silence": "2"}, NO_DIAGRAM),
-    Mode("check null --sends auto --property CausalOrder"),
+    Mode("check null --sends auto --property CausalOrder", unseen=NO_SAMPLES),
     Mode(f"check --program {shlex.quote(PROGRAM)} --sends 2", {"--program": f"{PROGRAM} again"}, NO_SYMMETRY),
     Mode("check --replica register.py:Register --sends 2", {"--replica": "register.py:Nothing"}),
     Mode("check --replica register.py:Register --sends 2 --search random --walks 20", {"--replica": "x.py:Y"}),

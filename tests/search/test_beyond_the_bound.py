@@ -74,6 +74,11 @@ class Overflows(Clocks):
         return tuple(range(6)[count] for count in state)
 
 
+@pytest.fixture(autouse=True)
+def without_warnings(monkeypatch):
+    monkeypatch.setattr("precede.checker.api.beyond_bound.beyond_failure_handlers", [])
+
+
 @pytest.fixture
 def in_folder(tmp_path, monkeypatch):
     for name, path in (USER_FILES | {path.name: path for path in CASES.glob("*.py")}).items():
@@ -91,9 +96,9 @@ def list_samples(result):
 def test_a_wrong_model_that_holds_gets_a_failing_run_and_the_command_for_it(model, in_folder):
     result = check(model, workers=1)
     failure = result.beyond["failure"]
-    assert (result.verdict, result.exit_code, result.trace) == ("holds", 0, None)
+    assert (result.verdict, result.exit_code, len(result.trace.steps)) == ("holds", 0, failure["trace_length"])
     assert failure["sends"] > 4 or failure["processes"] > 3
-    assert result.index("holds for all") < result.index("BOUND FAILS") < result.index(failure["command"])
+    assert result.index("holds for all") < result.index("BOUND FAILS") < result.index("strict=True")
     assert cli.run([*shlex.split(failure["command"])[1:], "--json", "again.json"]) in (11, 12)
     again = json.loads(Path("again.json").read_text())["properties"][failure["property"]]
     assert again["explanation"] == failure["explanation"]
@@ -127,11 +132,11 @@ def test_no_fixed_number_is_exceeded():
     assert check(Overflows, sends=4).beyond is None and check("bss").beyond is None
 
 
-@pytest.mark.parametrize(("model", "reason"), [(ForThree, "IndexError"), (ToThree, "ignores the number of processes")])
-def test_a_model_for_three_processes_is_not_blamed(model, reason):
+@pytest.mark.parametrize(("model", "reason"), [(ForThree, "IndexError"), (ToThree, "Delivery is violated")])
+def test_a_model_for_three_processes_is_told_how_to_say_so(model, reason):
     result = check(model, workers=1)
-    assert result.holds and result.beyond["failure"] is None and "also sampled 50 runs with up to 12 sends:" in result
-    assert result.lines()[-1].startswith("not sampled with 5 processes") and reason in result.lines()[-1]
+    assert result.holds and result.beyond["failure"]["processes"] == 4
+    assert reason in result and "write `processes = 3` in the class" in result
 
 
 def test_an_exception_with_more_sends_is_a_failing_run():
@@ -148,7 +153,8 @@ def test_the_time_limit_ends_the_samples_and_leaves_the_verdict():
     assert (outcome.exit_code, sample["runs"]) == (0, 0) and "time limit" in sample["stopped"]
 
 
-def test_a_change_of_a_long_buffer_is_cut_where_it_differs():
+def test_a_change_of_a_long_buffer_is_cut_where_it_differs(monkeypatch):
+    monkeypatch.setattr("precede.checker.core.explanation.variable_watch.MAX_LINES", 0)  # so the drop is not found
     text = " ".join(str(check(f"{CASES}/capped.py", search="directed", sends=12, runs=2)).split())
     old, new = text.partition("changed x from ")[2].partition(", last written")[0].split(" to ")
     assert "message=1.5" in old and "message=1.4" in new
@@ -175,7 +181,7 @@ def test_a_scenario_shows_a_violation_early_and_keeps_its_answer(tmp_path, monke
     path = tmp_path / "talk.txt"
     path.write_text("processes 3\nask: 1 -> 2, 3\nreply: 2 -> 1, 3 after ask\nthanks: 1 -> 2, 3\nbye: 3 -> 1, 2\n")
     (shown, log), (quiet, quiet_log) = answer(0), answer(10**6)
-    assert log.count("found so far: CausalOrder is violated") == 1 and "thanks" in log
+    assert log.count("found so far: CausalOrder is violated") == 1
     assert shown == quiet and "found so far" not in quiet_log
 
 

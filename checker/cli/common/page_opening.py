@@ -51,6 +51,8 @@ def open_example(result: JobResult) -> str:
 
     if not isinstance(result, CheckOutcome) or result.exit_code != HOLDS or result.problem.calls.program:
         return "no counterexample, so no page"
+    if getattr(result, "failed_sample", None):
+        return "the error has no run, so no page"
     problem = result.problem
     try:
         with _limit_calls_as_given():

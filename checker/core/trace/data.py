@@ -47,6 +47,8 @@ MAX_STEPS = 5000
 
 LOG_SOURCE = "precede audit"
 """The `source` of a trace that is an excerpt of an audited log."""
+BEYOND_SOURCE = "precede check, beyond its bound"
+"""The source of a sampled run that lies outside the bound within which its model holds."""
 COMPARE_SOURCE = "precede compare"
 """The `source` of a trace in which two models take the same steps."""
 TLA_SOURCE = "a TLA+ model checker"

@@ -33,7 +33,7 @@ from precede.checker.core.property_records.record import Culprit
 from precede.checker.core.result import ReceiveEvent
 from precede.checker.core.semantics.event_text import format_message_id, format_message_or_signal
 from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES
-from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.data import BEYOND_SOURCE, Trace
 from precede.checker.core.trace.explanation_data import NO_MESSAGE
 from precede.checker.core.trace.failure import Failure
 from precede.checker.core.trace.signals import usual_kind
@@ -158,6 +158,7 @@ def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> 
         "about": heading_lines(replace(trace, violation=None)),
         "isOfProgram": trace.program is not None and not trace.is_of_replicas,
         **({"compared": trace.compared} if trace.is_of_replicas else {}),
+        **({"isBeyondBound": True} if trace.source == BEYOND_SOURCE else {}),
         "notation": find_notation(trace),
         "isBuiltIn": trace.is_of_built_in,
         "isOfLog": trace.is_of_log,

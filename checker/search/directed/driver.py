@@ -17,16 +17,18 @@ from precede.checker.core.external import ExternalProgram
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import LoadedModel
-from precede.checker.core.properties import LIVENESS, UserProperty, property_name
+from precede.checker.core.properties import UserProperty, depends_on_quiescence, property_name
 from precede.checker.core.property_records import violation_exit_code
 from precede.checker.core.result import EventCounts, warn_of_repeated_delivery
 from precede.checker.core.trace import Trace
 from precede.checker.core.vacuity import REQUIRED_EVENTS, explain_vacuity
 from precede.checker.render.report import arrange_report, describe_bounds, format_table, format_violated, warning_lines
 from precede.checker.render.run_report import counterexample_lines
+from precede.checker.support.errors import ModelError, PropertyError
 from precede.checker.support.formats import SEEK
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, append_restrictions, verdict_exit_code
+from .failure_shrinking import shrink_failure
 from .minimization import record_found_run
 from .search import Discovery, GuidedSearch, SearchStatistics
 from .shrinking import Shrinker
@@ -53,7 +55,12 @@ def find_violations(
 
     def take_runs() -> GuidedSearch:
         search = GuidedSearch(loaded, bounds, properties, seed)
-        search.run(runs, seconds, on_text, ends_early)
+        try:
+            search.run(runs, seconds, on_text, ends_early)
+        except (ModelError, PropertyError) as error:
+            with LimitMonitor(Limits(), None) as watch:
+                failure = shrink_failure(error, properties, watch.is_interrupted)
+            raise failure from failure.__cause__
         return search
 
     program = loaded.model if isinstance(loaded.model, ExternalProgram) else None
@@ -65,7 +72,7 @@ def find_violations(
     violations = {}
     with LimitMonitor(Limits(), None) as watch:
         for name, discovery in sorted(statistics.found.items()):
-            if doubts and name in LIVENESS:
+            if doubts and depends_on_quiescence(by_name[name]):
                 continue
             shrinker = Shrinker(loaded, by_name[name], watch.is_interrupted, on_text)
             shrunk = shrinker.shrink(shrinker.replay(bounds, search.shrunk.get(name, discovery.schedule)))

@@ -226,7 +226,8 @@ class GuidedSearch:
             raise
         except (ModelError, PropertyError) as error:
             schedule = tuple(walk.schedule)
-            raise replay_failure(self.calls, self.bounds, self._scenario, properties, schedule, error) from None
+            failure = replay_failure(self.calls, self.bounds, self._scenario, properties, schedule, error)
+            raise failure from failure.__cause__
         return walk
 
     def _count_events(self, walk: Walk) -> None:

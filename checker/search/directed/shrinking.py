@@ -75,6 +75,9 @@ class Shrinker:
         renumbered = self._replay_script(bounds, script, lasso=current.loop is not None)
         if renumbered is not None and measure_run(renumbered) <= measure_run(current):
             current = renumbered
+        return self._tighten(current)
+
+    def _tighten(self, current: ViolatingRun) -> ViolatingRun:
         # for SendProgress, the bound must allow the refused send
         return tighten_bounds(current, spare_sends=1 if self.property == SEND_PROGRESS.name else 0)
 

@@ -158,6 +158,7 @@ class Terminal:
             replace_attribute(webbrowser, "open", self._take_page),
             # Estimates and early findings are out of date once the report appears.
             replace_attribute(ProgressLine, "log", lambda _, text: self._take_notice(text)),
+            replace_attribute(ProgressLine, "log_finding", lambda _, summary, report: self._take_notice(report())),
             replace_attribute(cli, "wrap_for_terminal", lambda line, _: line),  # the page wraps an error itself
             show_as_typed(arguments),
         ):

@@ -77,6 +77,14 @@ def test_the_redundant_entry_is_marked_and_a_removed_one_says_why(opened, ks):
     assert text(browser, ".line[aria-current] code").endswith("# SND(3)")
 
 
+def test_a_run_beyond_the_bound_says_so_and_shows_the_dropped_entry(opened):
+    model = f"{ROOT}/tests/cases/strict/mailroom.py:SmallTray"
+    browser = opened(build_document(check(model, sends=2, strict=True).trace, model=model, ahead=0))
+    assert "lies outside the bound" in text(browser, "body") and texts(browser, ".state .gone") == ["1.2"]
+    assert "mailroom.py:68" in text(browser, ".story-card") and "mailroom.py:4" not in text(browser, ".story-card")
+    assert texts(browser, ".state .new") == ["1"] and not find(browser, ".state .tested-part")
+
+
 def test_a_removal_that_is_not_explained_says_so(opened, monkeypatch):
     trace = random_trace("gk", Bounds(3, 16, channel="fifo"), 20, 0)
     steps = sorted(build_document(trace, ahead=0, with_source=False)["removals"])

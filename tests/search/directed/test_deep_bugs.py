@@ -231,13 +231,17 @@ def test_a_lost_packet_is_announced_at_once_and_ends_nothing(at_once):
     search = PausedSearch("rst", losses=1, properties=("CausalOrder", "Delivery"))
     result = search.run(1, 4_000)
     assert (result.search, list_violated(result), result.exit_code) == ("bfs", ["Delivery"], 11)
-    first, *run, last = search.log.getvalue().splitlines()
-    assert first == "precede: found so far: Delivery is violated" and any("lost" in line for line in run)
+    first, last = search.log.getvalue().splitlines()
+    assert first == "precede: found so far: Delivery is violated"
     assert last == "precede: the check goes on for CausalOrder; Ctrl-C ends it with this result"
 
 
 def test_ctrl_c_ends_a_check_with_the_counterexample_that_it_has_shown(at_once):
     class Impatient(ProgressLine):
+        def log_finding(self, summary, report):
+            self.log(report())
+            return True
+
         def log(self, text):
             shown.append(text)
             if "Ctrl-C" in text:

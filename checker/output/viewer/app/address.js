@@ -25,7 +25,7 @@ export function read(runs, opensAtEnd) {
     place: line ? { section, moment, file, line } : null,
     branch,
     step: step ?? (isWhole ? steps : 0),
-    isWhole: isWhole && !found.has("zoom") && !run.exampleRemark,
+    isWhole: isWhole && !found.has("zoom"),
     selected: found.get("select"),
     beside: found.has("beside") ? found.get("beside") === "1" : null,
     zoom: found.get("zoom") === "fit" ? "fit" : Math.min(8, Math.max(0.005, Number(found.get("zoom")) || 1)),
