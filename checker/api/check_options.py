@@ -346,7 +346,10 @@ class CheckOptions(LimitOptions, ProblemOptions):
 
     @property
     def may_end_sampling_early(self) -> bool:
-        """Whether --search directed or random may leave properties open: if the user has chosen none, nor the runs."""
+        """Whether --search directed or random may stop after a violation, and leave other properties undecided.
+
+        It may unless the user has given --property, --runs or --walks.
+        """
         return not self.properties and self.runs is None and self.walks == SearchOptions.walks
 
     @property

@@ -315,6 +315,7 @@ class Result:
     earlier releases had numbers there."""
 
     def __post_init__(self) -> None:
+        """Reset `shortest` if any counterexample is a lasso."""
         if any(p.is_lasso for p in self.properties):
             object.__setattr__(self, "shortest", False)  # no search minimises a lasso
 

@@ -144,7 +144,10 @@ class Sampler:
             self._share.renew_outlook(progress.engine, self._search.statistics.most_sends, log)
 
     def _sample(self, budget: float) -> None:
-        """Adopt the search's violations. Take runs up to the work `budget`, or a few more after a first deep one."""
+        """Take directed runs until their total work reaches `budget`. First record the paused search's violations.
+
+        The first deep violation replaces the budget: only a few more runs follow it.
+        """
         new = {name: run for name, run in self._violated_in_search.items() if run and name not in self._found}
         if self._has_failed or not (new or budget - self._own_work >= MIN_PAUSE_WORK):
             return
@@ -170,7 +173,10 @@ class Sampler:
                 self._has_failed = True  # without a run that shows it, it is left to the exhaustive search
 
     def _record(self, names: Collection[str], watch: LimitMonitor) -> None:
-        """Shrink the violations of these properties. A deep one lets the check end after a few more runs."""
+        """Shrink and store the counterexamples of these properties.
+
+        A violation is deep if it still has more than `SMALL_SENDS` sends. The check may then end after a few more runs.
+        """
         from .directed.sampling import report_property
 
         for name in sorted(names):
@@ -181,7 +187,10 @@ class Sampler:
             self._announce()
 
     def _is_violated_in_trial(self, name: str) -> bool:
-        """Return whether a small search for the choice of the engine has this violation. The others go by a clock."""
+        """Return whether a property is violated in one of the small searches that served to choose the engine.
+
+        Other small searches are ignored: elapsed time decides which of them run, and must not affect the result.
+        """
         trials = (small for small in self._series.searches if small.max_states is not None)
         return any(found.name == name and found.witness for small in trials for found in small.result.properties)
 
@@ -193,6 +202,10 @@ class Sampler:
         return {verdict.name: verdict for verdict in found if verdict.witness}
 
     def _may_end(self) -> bool:
+        """Return whether a deep violation was found, and ending the check now would lose no needed counterexample.
+
+        Those of the properties that the user has named are needed; by default, those that the paused search has met.
+        """
         required = list_sought(self._sought) if self._is_named else self._violated_in_search.keys() & self._sought
         return self._search.last_step < inf and self._list_violations().keys() >= set(required)
 

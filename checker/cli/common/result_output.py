@@ -111,6 +111,7 @@ def _write_traces(result: JobResult, target: str, out: Console) -> None:
 
 
 def _offer_page(result: JobResult, trace_target: str | None, out: Console) -> None:
+    """With --open, open the page of the run or of an example. Otherwise print the commands that show the run."""
     context = click.get_current_context(silent=True)
     if context is not None and context.meta.get(OPEN):
         notice = open_example(result) if result.trace is None else open_run(result.trace)

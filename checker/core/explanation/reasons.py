@@ -97,7 +97,11 @@ class _ReasonFinder:
         return reason and reason._replace(missed=find_missed_delivery(self.run, reason, self._id_in_model(message)))
 
     def _explain_buffering(self, message: MessageId, process: int) -> Reason | None:
-        """Go back through the calls that may have scanned the buffer, from `internal` in the last state."""
+        """Return why a message stays in the buffer of a process: the tests of the latest call that passed it over.
+
+        The calls are examined backwards, from `internal` in the last state to the call that brought the message.
+        Returns None if none of them explains the wait.
+        """
         own_id = self._id_in_model(message)
         calls = self.run.calls_at(process)
         if has_internal_steps(self.run.model) and (idle := self.run.offer(process, None)):
@@ -188,7 +192,10 @@ class _ReasonFinder:
         return [(id_of(message), at) for message, at in self.run.steps[number - 1].deliveries]
 
     def _delivered_since(self, call: Call, test: Evaluation) -> tuple[MessageId, ...]:
-        """Return what a process has delivered after a test: having tested it later in that call, or in a later step."""
+        """Return the messages that the process of `call` has delivered after evaluating `test`.
+
+        A delivery in the same call counts only if the call tested that message after `test`.
+        """
         step, rest = call.log.step, call.log.evaluations[test.time :]
         tested = {one.subject.message for one in rest if one.subject and one.site.role in DECISIONS}
         in_call = [copy for copy in self._deliveries(step) if copy[0] in tested]

@@ -83,7 +83,10 @@ class RunLog:
         return [call for call in reversed(self.calls) if call.log.process == process and call.after is not None]
 
     def offer(self, process: int, transit: Transit | None) -> Call | None:
-        """Repeat the call that refuses a packet in the last state or, without one, `internal`, if it gives no step."""
+        """Offer a packet to a process in the last state, and return the recorded call that refuses it.
+
+        If `transit` is None, call `internal` instead. Returns None if the call gives a step or cannot be recorded.
+        """
         state, self.flow.state_origins = self._states[process]
         method, inputs = self._receipt(transit) if transit else ("internal", ())
         log = Log(self.flow, len(self.steps), process, is_final=True)
@@ -116,7 +119,10 @@ class RunLog:
         return self.calls[-1]
 
     def find_repeated_packet(self, value: Any) -> Any:
-        """Return the repetition of the last real packet that equals `value`; any other value as it is."""
+        """Return the latest packet from the repeated calls that equals `value`; `value` itself if there is none.
+
+        The data flow is known only for these objects, and not for the equal packets of the real run.
+        """
         packets = reversed(self._packets.values()) if isinstance(value, Packet | Signal) else ()
         return next((packet for packet in packets if is_same_value(encode(packet), encode(value))), value)
 
@@ -172,6 +178,7 @@ class RunLog:
         self.is_listed &= is_found
 
     def _is_affordable(self, step: int) -> bool:
+        """Return whether to repeat a step with probes. A long or costly run has only its later steps repeated."""
         left = len(self.steps) - step
         has_room = left < LAST_STEPS or (left < MAX_STEPS and len(self.flow.origins) < MAX_EVALUATIONS)
         return has_room and step >= self._first_step
@@ -238,7 +245,7 @@ class RunLog:
         return Counter(real) == Counter(repeated) if step.is_atomic else real == repeated
 
     def _find_origins(self, outcome: Outcome, method: str) -> Set[Link]:
-        """Return the origins of the new state."""
+        """Return the links of the data flow from which the state that a call has returned got its value."""
         origins = self.flow.take_results()
         if method in STATE_METHODS:
             return origins

@@ -248,7 +248,10 @@ def _describe_endless_runs(search: Search) -> str | None:
 
 
 def _decide_property(search: Search, name: str, bits: dict[str, int], cycles: CycleFindings) -> PropertyResult:
-    """Return the verdict on a property. Only Minimality can lack bits: if the model states no facts."""
+    """Return the verdict on a property, from the violations of the search and the fair `cycles`.
+
+    `bits` has the bit mask of each checked property. Minimality is missing there if the model states no facts.
+    """
     if name not in bits:
         return NO_FACTS_RESULT
     if name in cycles.undecided:
