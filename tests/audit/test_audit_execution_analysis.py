@@ -311,6 +311,13 @@ class TestReadingsOfSpans:
         assert_problem(OPEN_OVERLAP, text)
         assert judge(OPEN_OVERLAP) == (False, [text])
 
+    @pytest.mark.parametrize("code", ["overlap", "concurrent", "within-skew", "clock-skew"])
+    def test_each_kind_of_undecided_pair_in_the_worst_reading_is_counted(self, code):
+        analysis, worst = execution_analysis.Analysis("x"), execution_analysis.Analysis("x")
+        worst.problem_counts[code] = 2
+        execution_analysis.report_undecided_reading(analysis, worst)
+        assert analysis.problem_counts == {"two-readings": 2}
+
     def test_a_possible_overlap_is_not_reported_beside_a_violation_or_another_problem(self):
         assert judge(OPEN_OVERLAP + "; d DELIVER b; d DELIVER a") == VIOLATED
         assert judge(OPEN_OVERLAP + "; c broken - text=bad") == (False, ["5 broken-line: bad"])

@@ -165,6 +165,15 @@ def test_a_list_does_not_find_an_array_by_another_view_of_it(view):
     assert "equal" not in compare(ARRAYS + f"L = [(1, {view})]\nL.remove((1, {view}))", inputs=3)
 
 
+@pytest.mark.parametrize(
+    "body",
+    [ARRAYS + "return int(-a[0]), int((a[0] > 2) + b[0])", DICT + "O = OrderedDict()\nreturn (T | {i: 5})[i]"],
+    ids=["one Boolean in arithmetic", "a union of plain dicts"],
+)
+def test_a_harmless_neighbour_of_a_refused_operation_is_translated(body):
+    assert compare(body).keys() == {"equal"}
+
+
 def test_a_handler_does_not_get_the_stop_iteration_of_a_generator():
     body = "try:\n return list(first(D))\nexcept StopIteration:\n return []"
     assert compare(body, inputs=12).keys() == {"equal", "error predicted"}
@@ -194,6 +203,7 @@ REFUSED = {
     "return 1 if Level.LOW else 2": "member of Level is used as a number",
     "return OrderedDict([(i, 1), (j, 2)]) == OrderedDict([(j, 2), (i, 1)])": "as a whole",
     "H = []\nheapq.heappush(H, i)\nH.append(j)\nreturn heapq.heappop(H)": "may not be a heap",
+    ARRAYS + "m = a > 2\nm += b\nreturn m.tolist()": "that is not of numbers",
     "return np.zeros(n)": "type float",
     "return np.zeros(n, dtype=np.uint8)": "type uint8",
     ARRAYS + "c = A[:, 0]\nA[0, 0] = 9\nreturn c.tolist()": "another name may refer to it",
