@@ -1,16 +1,22 @@
-"""Measure how many faults the quick tests catch in the code that decides verdicts.
+"""Measure how many faults in the code that decides verdicts are caught by the tests that CI always runs.
 
-Cosmic Ray makes the mutants: a seeded sample of the places inside functions, and one change at each. A first pass finds
-the tests that reach each line. Each mutant is then put into a fork of this process, and those tests run until one fails
-or hangs. Commands that a test starts do not see the mutant, and the tests of one mutant have a budget of time, so the
-score is a lower bound. Kernels run as plain Python. Exit code: 0 if at least 90 % are caught, else 1.
+Each mutant is one change by Cosmic Ray, at a random place inside a function of a file that is drawn by its size. One
+pass finds the tests that reach each statement, or call its kernel; build/mutation keeps that until a source changes.
+Each mutant is then put into a fork of this process, where those tests of its folder run, the quickest first, until one
+fails, crashes or hangs. A failure counts only if the test passes without the mutant, and is not about wording or a
+number of conditions. No file is changed.
+
+Code that runs on import, and commands that a test starts, do not see the mutant. Its tests also have a budget of time.
+So the score is a lower bound. Exit code: 0 if at least 90 % are caught, else 1.
 """
 
 from __future__ import annotations
 
 import argparse
 import ast
+import builtins
 import gc
+import hashlib
 import json
 import os
 import random
@@ -18,76 +24,76 @@ import signal
 import sys
 import tempfile
 import time
-from collections import defaultdict
-from collections.abc import Callable, Iterator
+import tomllib
+import zlib
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 from importlib import import_module
+from itertools import accumulate
 from pathlib import Path
 from types import CodeType, FunctionType
+from typing import Any
 
-import coverage
 import psutil
 import pytest
 from _pytest.runner import runtestprotocol
 from cosmic_ray.ast import ast_nodes, get_ast
 from cosmic_ray.mutating import mutate_code
-from cosmic_ray.operators.operator import Operator
 from cosmic_ray.operators.provider import OperatorProvider
+
+from precede.checker.support.native import kernels
+from precede.checker.support.native.runtime import Kernel, KernelDispatch
+from precede.checker.support.native.source_digest import referenced_values
 
 ROOT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT))
 
 TARGETS = {
-    "checker/core/semantics/*.py": "tests/core",
-    "checker/support/verdicts.py": "tests/support",
-    "checker/audit/order/*.py": "tests/audit",
-    "checker/audit/handlers/ordered_pairs.py": "tests/audit",
-    "checker/audit/sequences/check.py": "tests/audit",
-    "checker/audit/sequences/query.py": "tests/audit",
-    "checker/runtime/core.py": "tests/runtime",
-    "checker/runtime/epoch.py": "tests/runtime",
-    "checker/runtime/transition.py": "tests/runtime",
-    "checker/runtime/link.py": "tests/runtime",
-    "checker/runtime/process.py": "tests/runtime",
-}
-"""The files to mutate, each with the folder of the tests that are tried first. The other folders follow."""
-TEST_FOLDERS = sorted(set(TARGETS.values()))
-OWN_TESTS_SECONDS, OTHER_TESTS_SECONDS = 20, 5
-LONGEST_TEST_SECONDS = 10
-"""A test that takes longer in the first pass is left out: some are quick only with compiled kernels."""
+    "audit": ["order/*", "handlers/ordered_pairs", "sequences/check", "sequences/query"],
+    "core": ["semantics/*"],
+    "prover": ["trusted/**/*"],
+    "runtime": ["core", "epoch", "transition", "link", "process"],
+    "search": ["**/*"],
+    "support": ["verdicts"],
+    "tlc": [
+        "common/output", "specs/cached_arguments", "specs/checked_formulas", "specs/known_defects",
+        "specs/machine_closure", "specs/nondeterminism", "specs/property_parts", "specs/reductions",
+        "specs/spec_evidence", "specs/spec_recheck", "specs/spec_result", "specs/spec_runner",
+    ],
+}  # fmt: skip
+"""The modules to mutate in each folder of checker/. Its tests are in the folder of the same name in tests/."""
+HANG_SECONDS = 12
+"""A test hangs after this processor time plus three times its usual one. It may have to compile a mutated kernel."""
 BLOCKED_SECONDS = 300
+MAX_MEMORY_BYTES = 2 << 30
 REQUIRED_SCORE = 0.9
 
 
 @dataclass(frozen=True)
 class Mutant:
-    """One change of a file: the `occurrence`-th that the operator can make. `statement` is a line number."""
+    """The changed `source` of a file. `statement` is the first line of the statement around the changed `line`."""
 
     file: Path
     line: int
     statement: int
-    operator: Operator
-    occurrence: int
-    own_tests: str
+    source: str
 
-    def mutate_source(self) -> str:
-        """Return the changed text of the file."""
-        return mutate_code(self.file.read_text("utf-8"), self.operator, self.occurrence)
-
-    def is_valid(self) -> bool:
-        """Return whether the changed file compiles. Some operators write, for example, `not x := y`."""
-        try:
-            compile(self.mutate_source(), str(self.file), "exec")
-        except SyntaxError:
-            return False
-        return True
+    @property
+    def folder(self) -> str:
+        """The key in `TARGETS`."""
+        return self.file.relative_to(ROOT / "checker").parts[0]
 
     def describe(self) -> str:
         """Return the place, and the line before and after the change."""
-        old, new = (text.splitlines()[self.line - 1] for text in (self.file.read_text("utf-8"), self.mutate_source()))
+        old, new = (text.splitlines()[self.line - 1] for text in (self.file.read_text("utf-8"), self.source))
         return f"{self.file.relative_to(ROOT)}:{self.line}\n    - {old.strip()}\n    + {new.strip()}"
+
+
+def list_files(folder: str) -> list[Path]:
+    """Return the files to mutate in a folder."""
+    return sorted(file for pattern in TARGETS[folder] for file in (ROOT / "checker" / folder).glob(f"{pattern}.py"))
 
 
 def map_statements(source: str) -> dict[tuple[int, int], int]:
@@ -109,22 +115,42 @@ def map_statements(source: str) -> dict[tuple[int, int], int]:
     return statements
 
 
-def draw_mutants(count: int, seed: int) -> list[Mutant]:
-    """Return one mutant each at `count` places. Otherwise the eleven variants of each `+` would dominate."""
-    provider, places = OperatorProvider(), defaultdict(list)
+def draw_mutant(files: list[Path], generator: random.Random) -> Mutant:
+    """Draw a file, a place in it, and only then a change. Otherwise the eleven variants of each `+` would dominate."""
+    provider = OperatorProvider()
     operators = [provider[name]() for name in sorted(provider) if not provider[name].arguments()]
-    for pattern, own_tests in TARGETS.items():
-        for file in sorted(ROOT.glob(pattern)):
-            source = file.read_text("utf-8")
-            nodes, statements = list(ast_nodes(get_ast(source))), map_statements(source)
-            for operator in operators:
-                spans = (span for node in nodes for span in operator.mutation_positions(node))
-                for occurrence, (start, end) in enumerate(spans):
-                    if start in statements:
-                        mutant = Mutant(file, start[0], statements[start], operator, occurrence, own_tests)
-                        places[file, start, end].append(mutant)
-    generator = random.Random(seed)
-    return [generator.choice(place) for place in generator.sample(list(places.values()), count)]
+    while True:
+        (file,) = generator.choices(files, [file.stat().st_size for file in files])
+        source = file.read_text("utf-8")
+        nodes, statements = list(ast_nodes(get_ast(source))), map_statements(source)
+        for index in generator.sample(range(len(nodes)), len(nodes)):
+            changes = [
+                (operator, variant, start)
+                for operator in operators
+                for variant, (start, _) in enumerate(operator.mutation_positions(nodes[index]))
+                if start in statements
+            ]
+            if not changes:
+                continue
+            operator, variant, start = generator.choice(changes)
+            earlier = sum(1 for node in nodes[:index] for _ in operator.mutation_positions(node))
+            mutated = mutate_code(source, operator, earlier + variant)
+            with suppress(SyntaxError):  # some operators write, for example, `not x := y`
+                ast.parse(mutated)
+                return Mutant(file, start[0], statements[start], mutated)
+
+
+def read_mutants(table: Path) -> Iterator[Mutant]:
+    """Yield the mutants of a TOML file that has pairs of old and new text for files in checker/."""
+    for name, edits in tomllib.loads(table.read_text("utf-8")).items():
+        file = ROOT / "checker" / name
+        source = file.read_text("utf-8")
+        statements = map_statements(source)
+        for old, new in edits:
+            if source.count(old) != 1:
+                sys.exit(f"{table}: {name} must have `{old}` exactly once")
+            before = source.partition(old)[0].split("\n")
+            yield Mutant(file, len(before), statements[len(before), len(before[-1])], source.replace(old, new))
 
 
 def walk_code(code: CodeType) -> Iterator[CodeType]:
@@ -135,76 +161,167 @@ def walk_code(code: CodeType) -> Iterator[CodeType]:
             yield from walk_code(constant)
 
 
-def install_mutant(mutant: Mutant) -> None:
-    """Give the loaded functions of the file their mutated code, whoever has imported them."""
-    module = compile(mutant.mutate_source(), str(mutant.file), "exec")
-    mutated = {(code.co_qualname, code.co_firstlineno): code for code in walk_code(module)}
-    gc.unfreeze()
-    for function in [each for each in gc.get_objects() if type(each) is FunctionType]:
+@cache
+def find_objects(kind: type) -> list[Any]:
+    """Return all objects of a class that exist at the first call."""
+    return [each for each in gc.get_objects() if type(each) is kind]
+
+
+def replace_code(file: Path, source: str | ast.Module) -> None:
+    """Give the loaded functions of a file the code of this source, whoever has imported them."""
+    module = compile(source, str(file), "exec")
+    new = {(code.co_qualname, code.co_firstlineno): code for code in walk_code(module)}
+    for function in find_objects(FunctionType):
         old = function.__code__
-        is_nested = "<" in old.co_qualname  # then the code around it makes it anew
-        if old.co_filename == str(mutant.file) and not is_nested:
-            function.__code__ = mutated[old.co_qualname, old.co_firstlineno]
-    gc.freeze()
+        # The code around a nested function makes it anew.
+        if old.co_filename == module.co_filename and "<" not in old.co_qualname:
+            function.__code__ = new[old.co_qualname, old.co_firstlineno]
 
 
-def run_in_fork(job: Callable[[], object], timeout: float | None = BLOCKED_SECONDS) -> object:
-    """Return the JSON result of a job that runs in a process group of its own, or None if it dies or is blocked."""
+@cache
+def list_kernel_lines(kernel: Kernel) -> set[tuple[str, int]]:
+    """Return the files and lines of a kernel, and of all that it may call."""
+    code = kernel.function.__code__
+    lines = {(code.co_filename, line) for *_, line in code.co_lines() if line}
+    for _, value in referenced_values(kernel):
+        for callee in value.functions.values() if isinstance(value, KernelDispatch) else [value]:
+            if isinstance(callee, Kernel):
+                lines |= list_kernel_lines(callee)
+    return lines
+
+
+def install_mutant(mutant: Mutant) -> None:
+    """Change the functions and kernels of this process, which must not have called a kernel yet."""
+    kernels.CACHE.save = lambda compiled: None
+    for kernel in find_objects(Kernel):
+        code = kernel.function.__code__
+        if code.co_filename == str(mutant.file) and any(line == mutant.line for *_, line in code.co_lines()):
+            kernel.source = mutant.source
+    replace_code(mutant.file, mutant.source)
+
+
+def run_in_fork(job: Callable[[], Iterable[object]]) -> list[Any]:
+    """Return the JSON values that a job yields in a process group of its own, until it ends, swells or is blocked."""
     with tempfile.TemporaryFile("w+") as file:
         if not (child := os.fork()):
             try:
                 os.setpgid(0, 0)
-                json.dump(job(), file)
-                file.flush()
+                for value in job():
+                    print(json.dumps(value), file=file, flush=True)
             finally:
                 os._exit(0)
         try:
-            with suppress(psutil.TimeoutExpired):
-                psutil.Process(child).wait(timeout)
+            process = psutil.Process(child)
+            while psutil.wait_procs([process], timeout=1)[1]:
+                is_blocked = time.time() - os.fstat(file.fileno()).st_mtime > BLOCKED_SECONDS
+                if is_blocked or process.memory_info().rss > MAX_MEMORY_BYTES:
+                    break
         finally:
             with suppress(ProcessLookupError):
                 os.killpg(child, signal.SIGKILL)
         file.seek(0)
-        return json.loads(file.read() or "null")
+        return list(map(json.loads, file))
 
 
-def run_tests(items: list[pytest.Item], limit: Callable[[pytest.Item], float]) -> Iterator[tuple[pytest.Item, bool]]:
-    """Run the tests, and yield each with whether it passed within its limit of processor seconds."""
-
-    def stop(*_: object) -> None:
-        pytest.fail("the test hangs")
-
-    signal.signal(signal.SIGPROF, stop)
+def run_tests(items: list[pytest.Item], seconds: dict[str, float]) -> Iterator[str]:
+    """Yield the message of each test's failure, or "". A test that hangs kills the process, even inside a kernel."""
     for item, following in zip(items, [*items[1:], None], strict=False):
-        signal.setitimer(signal.ITIMER_PROF, limit(item), 1)
-        reports = runtestprotocol(item, log=False, nextitem=following)
-        signal.setitimer(signal.ITIMER_PROF, 0)
-        yield item, not any(report.failed for report in reports)
+        signal.setitimer(signal.ITIMER_PROF, HANG_SECONDS + 3 * seconds.get(item.nodeid, BLOCKED_SECONDS))
+        failures = [one.longrepr for one in runtestprotocol(item, log=False, nextitem=following) if one.failed]
+        yield "".join(one.reprcrash.message if hasattr(one, "reprcrash") else str(one) for one in failures)
 
 
-def measure_tests(items: list[pytest.Item], files: set[Path]) -> dict[str, dict]:
-    """Return the processor `seconds` of each passing test, and by file and line the tests that reach it (`lines`)."""
-    tracer = coverage.Coverage(data_file=None, include=list(map(str, files)), config_file=False)
-    seconds, started = {}, time.process_time()
+@dataclass
+class LineRecorder(ast.NodeTransformer):
+    """Puts `REACHED[offset + line] = 1` before each statement. Unlike a tracer, that hardly slows the tests down."""
 
-    def begin_test(item: pytest.Item) -> float:
-        tracer.switch_context(item.nodeid)
-        return LONGEST_TEST_SECONDS
+    offset: int
 
-    with tracer.collect():
-        for item, has_passed in run_tests(items, begin_test):
-            if has_passed:
-                seconds[item.nodeid] = time.process_time() - started
-            started = time.process_time()
-    return {"seconds": seconds, "lines": {str(file): tracer.get_data().contexts_by_lineno(str(file)) for file in files}}
+    def visit(self, node: ast.AST) -> ast.AST | list[ast.AST]:
+        """Return the node, after its recording statement if it needs one."""
+        if isinstance(node, ast.expr | ast.ImportFrom):
+            return node
+        self.generic_visit(node)
+        if not isinstance(node, ast.stmt) or node.col_offset == 0:
+            return node
+        (record,) = ast.parse(f"REACHED[{self.offset + node.lineno}] = 1").body
+        return [ast.increment_lineno(record, node.lineno - 1), node]
 
 
-def find_failure(mutant: Mutant | None, items: list[pytest.Item], seconds: dict[str, float]) -> str:
-    """Return the id of the first test that fails with the mutant, or an empty string."""
-    if mutant:
-        install_mutant(mutant)
-    results = run_tests(items, lambda item: 5 + 5 * seconds[item.nodeid])
-    return next((item.nodeid for item, has_passed in results if not has_passed), "")
+class Reach:
+    """The processor `seconds` of the passing tests of a folder, and the lines of that folder that each reaches."""
+
+    def __init__(self, folder: str, items: list[pytest.Item]) -> None:
+        """Run the tests that are not yet measured with these sources."""
+        self.sources = {str(file): file.read_text("utf-8") for file in list_files(folder)}
+        *offsets, self.size = accumulate((source.count("\n") + 1 for source in self.sources.values()), initial=0)
+        self.offsets = dict(zip(self.sources, offsets, strict=True))
+        digest = hashlib.sha256("".join(self.sources.values()).encode()).hexdigest()[:16]
+        file = ROOT / "build" / "mutation" / f"{folder}-{digest}.json"
+        file.parent.mkdir(parents=True, exist_ok=True)
+        records = json.loads(file.read_text()) if file.exists() else {}
+        while new := [item for item in items if item.nodeid not in records]:
+            measured = run_in_fork(partial(self._measure, new)) or [None]
+            records |= zip((item.nodeid for item in new), measured, strict=False)
+            file.write_text(json.dumps(records))
+        passing = {item.nodeid: records[item.nodeid] for item in items if records[item.nodeid]}
+        self.seconds = {test: seconds for test, (seconds, _) in passing.items()}
+        self._lines = {test: zlib.decompress(bytes.fromhex(lines)) for test, (_, lines) in passing.items()}
+        print(f"\n{folder}: {len(passing):,} of {len(items):,} tests pass without a mutant", flush=True)
+
+    def _measure(self, items: list[pytest.Item]) -> Iterator[tuple[float, str] | None]:
+        reached = builtins.REACHED = bytearray(self.size)
+        for file, source in self.sources.items():
+            replace_code(Path(file), LineRecorder(self.offsets[file]).visit(ast.parse(source)))
+        called, call = set(), Kernel.__call__
+
+        def record_call(kernel: Kernel, *arguments: object) -> object:
+            called.add(kernel)
+            return call(kernel, *arguments)
+
+        Kernel.__call__ = record_call
+        started = sum(os.times()[:4])
+        for failure in run_tests(items, {}):
+            for file, line in set().union(*map(list_kernel_lines, called)):
+                if file in self.offsets:
+                    reached[self.offsets[file] + line] = 1
+            yield None if failure else (sum(os.times()[:4]) - started, zlib.compress(reached).hex())
+            called.clear()
+            reached[:] = bytes(self.size)
+            started = sum(os.times()[:4])
+
+    def find_tests(self, mutant: Mutant) -> dict[str, float]:
+        """Return the seconds of each test that reaches the changed statement."""
+        offset = self.offsets[str(mutant.file)]
+        reaching = (
+            t for t, lines in self._lines.items() if lines[offset + mutant.statement] or lines[offset + mutant.line]
+        )
+        return {test: self.seconds[test] for test in reaching}
+
+
+def run_until_caught(mutant: Mutant, items: list[pytest.Item], seconds: dict[str, float]) -> Iterator[str]:
+    """Yield "" once the mutant is installed, and for each test that misses it; then the message of the first catch."""
+    from tests.common.support.pinned_failures import is_pinned
+
+    install_mutant(mutant)
+    yield ""
+    for failure in run_tests(items, seconds):
+        if failure and not is_pinned(failure):
+            yield failure
+            return
+        yield ""
+
+
+def find_catch(mutant: Mutant, items: list[pytest.Item], seconds: dict[str, float]) -> str | None:
+    """Return the first test that fails with the mutant and passes without it, with its message."""
+    while items:
+        _, *failures = run_in_fork(partial(run_until_caught, mutant, items, seconds))
+        items = items[failures.count("") :]
+        if items and run_in_fork(partial(run_tests, items[:1], seconds)) == [""]:
+            message = "".join(failures) or "crashes or hangs"
+            return f"{items[0].nodeid} ({message.splitlines()[0][:120]})"
+        items = items[1:]
+    return None
 
 
 @dataclass
@@ -212,60 +329,71 @@ class MutationRun:
     """The pytest plugin that replaces the run of the collected tests."""
 
     mutants: dict[int, Mutant]
+    budget_seconds: float
     caught: int = 0
+
+    @property
+    def folders(self) -> list[str]:
+        """The folders that have a mutant."""
+        return sorted({mutant.folder for mutant in self.mutants.values()})
 
     def pytest_runtestloop(self, session: pytest.Session) -> bool:
         """Try every mutant, and print the result of each."""
-        from tests.common.support.sampling import fill_budget
-
-        files = {mutant.file for mutant in self.mutants.values()}
-        for file in files:
+        for file in (file for folder in self.folders for file in list_files(folder)):
             parts = file.relative_to(ROOT).with_suffix("").parts
             import_module(".".join(("precede", *parts)).removesuffix(".__init__"))
+        gc.unfreeze()
+        for kind in (FunctionType, Kernel):
+            find_objects(kind)
         gc.freeze()
-        measured = run_in_fork(partial(measure_tests, session.items, files), timeout=None)
-        seconds = measured["seconds"]
-        print(f"\n{len(seconds):,} of {len(session.items):,} tests pass in time without a mutant", flush=True)
-        for number, mutant in self.mutants.items():
-            lines = measured["lines"][str(mutant.file)]
-            reaching = {*lines.get(str(mutant.line), lines.get(str(mutant.statement), ()))} & seconds.keys()
-            own = {test for test in reaching if test.startswith(mutant.own_tests)}
-            items = []
-            for tests, budget in ((own, OWN_TESTS_SECONDS), (reaching - own, OTHER_TESTS_SECONDS)):
-                chosen = fill_budget({test: seconds[test] for test in tests}, budget)
-                items += [item for item in session.items if item.nodeid in chosen]
-            self.try_mutant(number, items, seconds)
+        for folder in self.folders:
+            self.try_mutants(folder, [item for item in session.items if item.nodeid.startswith(f"tests/{folder}/")])
         return True
 
-    def try_mutant(self, number: int, items: list[pytest.Item], seconds: dict[str, float]) -> None:
-        """Count the mutant as caught if a test fails with it, and passes without it."""
-        mutant = self.mutants[number]
-        while failure := run_in_fork(partial(find_failure, mutant, items, seconds)):
-            failing = [item for item in items if item.nodeid == failure]
-            if run_in_fork(partial(find_failure, None, failing, seconds)) == "":
-                break
-            items = [item for item in items if item not in failing]
-        self.caught += failure != ""
-        outcome = {"": f"SURVIVED {len(items)} tests", None: "crashed or blocked"}.get(failure, f"caught by {failure}")
-        print(f"{number}: {outcome}: {mutant.describe()}", flush=True)
+    def try_mutants(self, folder: str, items: list[pytest.Item]) -> None:
+        """Try the mutants of one folder with its tests."""
+        from tests.common.support.sampling import fill_budget
+
+        reach, by_id = Reach(folder, items), {item.nodeid: item for item in items}
+        for number, mutant in self.mutants.items():
+            if mutant.folder == folder:
+                seconds = reach.find_tests(mutant)
+                chosen = [by_id[test] for test in fill_budget(seconds, self.budget_seconds)]
+                catch = find_catch(mutant, chosen, seconds)
+                self.caught += bool(catch)
+                outcome = f"caught by {catch}" if catch else f"SURVIVED {len(chosen)} of {len(seconds)} tests"
+                print(f"{number}: {outcome}: {mutant.describe()}", flush=True)
 
 
 def main() -> int:
     """Draw and try the mutants, and return the exit code."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("tests", nargs="*", default=TEST_FOLDERS, help="test files or folders")
+    parser.add_argument("folders", nargs="*", default=list(TARGETS), help=f"default: {' '.join(TARGETS)}")
     parser.add_argument("--count", type=int, default=300, help="default: 300")
     parser.add_argument("--seed", type=int, default=0, help="default: 0")
+    parser.add_argument("--seconds", type=float, default=20, help="the budget of each mutant, or inf; default: 20")
     parser.add_argument("--only", metavar="N,N", help="try only the mutants with these numbers")
+    parser.add_argument("--edits", metavar="FILE", type=Path, help="try the edits in this file instead of random ones")
+    parser.add_argument("-k", default="", help="select tests by name, as pytest does")
     options = parser.parse_args()
-    os.environ["PRECEDE_KERNELS"] = "python"
-    mutants = dict(enumerate(draw_mutants(options.count, options.seed), 1))
-    numbers = map(int, options.only.split(",")) if options.only else mutants
-    run = MutationRun({number: mutants[number] for number in numbers if mutants[number].is_valid()})
-    if pytest.main(["-q", "-n", "0", "--tb=no", "-p", "no:cacheprovider", *options.tests], plugins=[run]):
+    if not TARGETS.keys() >= set(options.folders):
+        parser.error(f"choose folders among {', '.join(TARGETS)}")
+    files = [file for folder in sorted(set(options.folders)) for file in list_files(folder)]
+    edits = list(read_mutants(options.edits)) if options.edits else []
+    numbers = range(1, (len(edits) or options.count) + 1)
+    mutants = {
+        number: edits[number - 1] if edits else draw_mutant(files, random.Random(f"{options.seed} {number}"))
+        for number in numbers
+        if not options.only or str(number) in options.only.split(",")
+    }
+    if not mutants:
+        parser.error("no mutant is selected")
+    run = MutationRun(mutants, options.seconds)
+    selection = ["-m", "", "--ci=0", "-k", options.k, *(str(ROOT / "tests" / folder) for folder in run.folders)]
+    if pytest.main(["-q", "-n", "0", "--tb=line", "-p", "no:cacheprovider", *selection], plugins=[run]):
         sys.exit("the tests could not be run")
-    print(f"{run.caught} of {len(run.mutants)} mutants caught ({run.caught / len(run.mutants):.1%})")
-    return int(run.caught < REQUIRED_SCORE * len(run.mutants))
+    print(f"{run.caught} of {len(mutants)} mutants caught ({run.caught / len(mutants):.1%})")
+    return int(run.caught < REQUIRED_SCORE * len(mutants))
 
 
 if __name__ == "__main__":

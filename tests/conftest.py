@@ -54,6 +54,8 @@ if os.name == "nt":
 DEFAULT_MARK_EXPRESSION = "not sweep"
 """The mark expression that pyproject.toml sets."""
 SWEEP_KINDS = ("slow", "external", "fuzz")
+CASE_MARKS = (*SWEEP_KINDS, "sweep", "every_change")
+"""The marks that can name the ids of cases."""
 SIZE_FIELDS = ("processes", "sends")
 
 
@@ -172,7 +174,7 @@ def _restrict_marks_to_cases(items: Iterable[pytest.Item]) -> None:
     for item in items:
         test, _, case = item.nodeid.partition("[")
         cases.setdefault(test, set()).add(case[:-1])
-        for mark in [mark for mark in item.own_markers if mark.name in (*SWEEP_KINDS, "sweep") and mark.args]:
+        for mark in [mark for mark in item.own_markers if mark.name in CASE_MARKS and mark.args]:
             marks.setdefault(test, set()).update(mark.args)
             if case[:-1] not in mark.args:
                 item.own_markers.remove(mark)

@@ -20,7 +20,6 @@ from precede.checker.support.version import VERSION
 ROOT = Path(__file__).parent.parent
 pytestmark = [
     pytest.mark.external,
-    pytest.mark.every_change,
     pytest.mark.skipif(not (ROOT / ".git").exists(), reason="needs a git checkout"),
 ]
 COMMANDS = {
@@ -79,11 +78,13 @@ def read_wheel(file):
         return {name.removeprefix("precede/"): wheel.read(name) for name in names}
 
 
+@pytest.mark.every_change
 def test_the_sdist_has_every_tracked_file(built, tracked):
     with tarfile.open(built["sdist"]) as sdist:
         assert tracked - {name.removeprefix(f"precede-{VERSION}/") for name in sdist.getnames()} == set()
 
 
+@pytest.mark.every_change
 def test_the_wheel_has_the_files_of_the_four_folders_and_no_others(built, tracked):
     source_files = {name for name in tracked if name.startswith(("models/", "checker/", "proofs/", "tla/"))}
     source_files -= {name for name in tracked if name.endswith(".svg")}  # only the manual shows these pictures
@@ -125,6 +126,7 @@ from precede import chek
 
 
 @pytest.mark.parametrize("kind", ["wheel", "editable"])
+@pytest.mark.every_change("wheel")
 def test_mypy_finds_the_mistakes_in_a_users_file(kind, install, tmp_path):
     home = install(kind)
     (tmp_path / "mine.py").write_text(USER_FILE)
@@ -134,6 +136,7 @@ def test_mypy_finds_the_mistakes_in_a_users_file(kind, install, tmp_path):
     run_command(home / "bin/precede", "check", "ks", "--sends", "2", cwd=tmp_path)
 
 
+@pytest.mark.every_change
 def test_the_main_commands_run_in_an_empty_folder(install, tmp_path):
     home = install("wheel")
     python = home / "bin/python"

@@ -4,22 +4,33 @@ import os
 import re
 import subprocess
 import sys
-from datetime import date, timedelta
 from pathlib import Path
 
 import pytest
 
 from tests.common.support import tiers
+from tests.common.support.pinned_failures import is_pinned
 from tests.common.support.sampling import EFFORT, SEED, draw_cases, fill_budget
-from tests.common.support.tiers import CI_SHARDS, STALE_IDS, find_daily_shard, find_shard, find_stale_ids
+from tests.common.support.tiers import CI_SHARDS, STALE_IDS, find_shard, find_stale_ids, parse_ci_shard
 
 ROOT = Path(__file__).parent.parent
 
 
 def test_the_budget_of_a_mutant_goes_to_many_functions_before_many_cases_of_one():
     durations = {f"many[{case}]": 0.95 for case in range(9)} | {"single": 2.45, "long": 60.0}
-    assert fill_budget(durations, 5) == {"many[0]", "many[1]", "single"}
-    assert fill_budget(durations, 72) == set(durations)
+    assert fill_budget(durations, 5) == ["many[0]", "many[1]", "single"]
+    assert set(fill_budget(durations, 72)) == set(durations)
+
+
+def test_a_mutant_is_caught_by_a_verdict_but_not_by_wording_or_a_number_of_conditions():
+    verdicts = ["assert ('holds' == 'violated' or False)", "Failed: DID NOT RAISE Unsupported", "assert 0 == 12"]
+    pinned = [
+        "AssertionError: Regex pattern did not match.",
+        "assert 'it holds' == 'it is true'",
+        "assert (2 == 2 and 'each other' in 'precede: no')",
+        "assert 41 == 42\n +  where 41 = Outcome().conditions",
+    ]
+    assert list(filter(is_pinned, verdicts + pinned)) == pinned
 
 
 def test_an_id_is_stale_if_its_test_was_renamed_or_its_file_moved(tmp_path):
@@ -44,9 +55,21 @@ def test_a_sample_has_every_value_before_it_repeats_one_and_other_seeds_reach_al
     assert samples[0] == draw_cases(dict(reversed(cases.items())), 3, 0)
 
 
-def test_every_recorded_test_has_its_turn_once_in_a_cycle_of_days():
-    turns = [find_daily_shard(date(2030, 12, 1) + timedelta(days)) for days in range(CI_SHARDS)]
-    assert sorted(turns) == sorted({find_shard(test, CI_SHARDS) for test in tiers.read_durations()})
+def test_every_recorded_test_has_its_turn_once_in_a_cycle_of_commits():
+    assert {find_shard(test, CI_SHARDS) for test in tiers.read_durations()} == set(range(1, CI_SHARDS + 1))
+
+
+@pytest.mark.slow
+def test_the_shard_changes_with_each_commit_also_in_a_shallow_clone(project, tmp_path, tmp_path_factory, monkeypatch):
+    shallow_shards = set()
+    for commits in range(1, 6):
+        project(*["pass"] * commits)
+        monkeypatch.chdir(tmp_path)
+        assert parse_ci_shard("HEAD") == commits + 1
+        monkeypatch.chdir(tmp_path_factory.mktemp("clone"))
+        subprocess.run(["git", "clone", "-q", "--depth=1", tmp_path.as_uri(), "."], check=True)
+        shallow_shards.add(parse_ci_shard("HEAD"))
+    assert len(shallow_shards) > 1
 
 
 @pytest.mark.parametrize("is_long", [True, pytest.param(False, marks=pytest.mark.quick)])
@@ -69,26 +92,25 @@ def test_new_cluster(): pass
 
 
 @pytest.mark.slow
-def test_ci_runs_the_marked_cheap_and_new_tests_and_the_shard_of_the_commits_day(project, tmp_path, monkeypatch):
-    def list_tests(day):
-        command = [sys.executable, "-m", "pytest", "-q", "--collect-only", f"--ci={day}"]
+def test_ci_runs_the_marked_cheap_and_new_tests_and_the_shard_of_the_commit(project, tmp_path, monkeypatch):
+    def list_tests(shard):
+        command = [sys.executable, "-m", "pytest", "-q", "--collect-only", f"--ci={shard}"]
         return re.findall(r"::test_(\S+)", subprocess.check_output(command, cwd=tmp_path, text=True))
 
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
-    monkeypatch.setenv("GIT_COMMITTER_DATE", "2030-01-01T23:00:00-05:00")
-    project(*["pass"] * 500)
-    (tmp_path / "test_vital.py").write_text(KINDS_OF_TESTS)
-    (tmp_path / "tests").mkdir()
-    records = {f"test_some.py::test_{number}": 1 for number in range(500)}
-    records |= {"test_vital.py::test_marked": 50, "test_vital.py::test_cheap": 0.3}
+    project(*["pass"] * 1000)
+    (tmp_path / "tests/search").mkdir(parents=True)
+    (tmp_path / (vital := "tests/search/test_vital.py")).write_text(KINDS_OF_TESTS)
+    records = {f"test_some.py::test_{number}": 1 for number in range(1000)}
+    records |= {f"{vital}::test_marked": 50, f"{vital}::test_cheap": 1}
     tiers.write_durations(records, tmp_path / "tests" / "durations.txt")
 
-    today, tomorrow = list_tests("HEAD"), list_tests("2030-01-03")
-    always = ["marked", "cheap", *(f"new[{case}]" for case in range(6))]
-    assert today[:8] == always, "the longest file comes first"
-    assert set(today) & set(tomorrow) == set(always) and 8 < len(today) < 25
-    project(*["pass"] * 501)
-    assert list_tests("2030-01-02") == [*today, "500"]
+    always, first = list_tests(0), list_tests("HEAD")
+    assert always == ["marked", "cheap", *(f"new[{case}]" for case in range(6))]
+    assert first[:8] == always, "the longest file comes first"
+    project(*["pass"] * 1001)
+    assert set(first) & set(list_tests("HEAD")) == set(always) and 8 < len(first) < 25
+    assert list_tests(2) == [*first, "1000"]
 
 
 @pytest.fixture

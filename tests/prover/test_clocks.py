@@ -86,6 +86,7 @@ def random_run(bounds, rng, ticks=False):
 @pytest.mark.parametrize(
     "seeds", [range(3), pytest.param(choose_seeds(12), marks=pytest.mark.fuzz)], ids=["few", "many"]
 )
+@pytest.mark.every_change("few-broadcast-False", "few-multicast-False", "few-multicast-True")
 def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, seeds):
     """At each send and each possible receipt, the axioms hold, and the symbolic update yields the true counters."""
     deliverable_seen, axioms = (

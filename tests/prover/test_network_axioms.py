@@ -73,6 +73,9 @@ def transition_matches(conditions, transition, interpretation, tables_after):
     pytest.param(provable_loops.Window, {}, marks=pytest.mark.slow),
     *(pytest.param(model, {"sends": 3}, marks=pytest.mark.slow) for model in ("flooding", "eager-relay", "no-waiting")),
 ])  # fmt: skip
+@pytest.mark.every_change(
+    "DuplicateSignals-options0", "Inbox-options6", "centralised-options4", "eager-relay-options10"
+)
 def test_each_step_of_a_run_is_a_transition(model, options):
     """Each real step matches a symbolic transition, and each symbolic transition is matched by some real step."""
     problem = build_problem(model, **{"sends": 5} | options)

@@ -17,6 +17,8 @@ from precede.checker.prover.trusted.theories.components import find_components
 from precede.checker.prover.trusted.theories.theory import Conjunct
 from precede.models.catalog import CATALOG
 
+pytestmark = pytest.mark.every_change
+
 FALSE = Conjunct(STATE, smt.FALSE, "false")
 
 

@@ -1,4 +1,4 @@
-"""Mutation tests for every theory (proof strategy) of the automatic prover; `.ci/run` runs them all.
+"""Mutation tests for every theory (proof strategy) of the automatic prover, with the invariant that it finds.
 
 A mutant is a model with one wrong edit. Each must be killed, which means that Z3 finds a counterexample to one of its
 verification conditions. A solver that gives up fails the test, unless the mutant is listed.
@@ -89,7 +89,7 @@ UNDECIDED_MUTANTS = {("event-clocks", "map(max, a, b)")}
 
 
 @pytest.mark.slow
-@pytest.mark.every_change
+@pytest.mark.every_change("clocks", "network", "self-direct", "weak-order")
 @pytest.mark.parametrize("name", CASES)
 def test_wrong_models_are_killed_and_the_original_is_proved(name, tmp_path):
     case = CASES[name]

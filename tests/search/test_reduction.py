@@ -7,6 +7,8 @@ from precede.checker.core.result import PropertyResult
 from precede.checker.search import reduction
 from precede.checker.support.errors import ModelError
 
+pytestmark = pytest.mark.every_change
+
 HYBRID = {"model": "hybrid-buffering", "sends": 2, "lose": 1}
 NOTICE = """
 from dataclasses import dataclass

@@ -130,6 +130,10 @@ VACUOUS = {
 @needs_java
 @sweep
 @pytest.mark.parametrize("case", VACUOUS)
+@pytest.mark.every_change(
+    "no step", "no initial state", "steps excluded", "constant invariant", "conjoined", "false premise",
+    "impossible fairness",
+)  # fmt: skip
 def test_no_error_without_an_evaluation_is_incomplete(case, tmp_path):
     body, config, reason = VACUOUS[case]
     result = check_module(tmp_path, body, config)
@@ -141,6 +145,7 @@ def test_no_error_without_an_evaluation_is_incomplete(case, tmp_path):
 
 @needs_java
 @sweep
+@pytest.mark.every_change
 def test_a_module_without_behaviours_and_assumptions_does_not_hold(tmp_path):
     (tmp_path / "M.tla").write_text("---- MODULE M ----\nWrong == FALSE\n====\n")
     assert "nothing was checked: the configuration names no behaviour" in precede.tlc(tmp_path / "M.tla").stopped

@@ -57,8 +57,8 @@ def draw_cases(values: Mapping[str, Set[object]], count: int, seed: int) -> set[
     return drawn
 
 
-def fill_budget(durations: Mapping[str, float], budget_seconds: float) -> set[str]:
-    """Return tests for a mutant of .ci/mutation.py that fit this time, from as many test functions as possible.
+def fill_budget(durations: Mapping[str, float], budget_seconds: float) -> list[str]:
+    """Return tests for a mutant of .ci/mutation.py that fit this time, the quickest first, from many test functions.
 
     The k-th quickest case of a function counts as k times as long as it is, because each further case of the same
     function is less likely to find something new. Every test counts a little more than was recorded, for pytest's work.
@@ -68,10 +68,10 @@ def fill_budget(durations: Mapping[str, float], budget_seconds: float) -> set[st
     for test in sorted(costs, key=lambda test: (costs[test], test)):
         ranks[function := test.partition("[")[0]] += 1
         priorities[test] = ranks[function] * costs[test]
-    chosen, total = set(), 0.0
+    chosen, total = [], 0.0
     for test in sorted(priorities, key=priorities.__getitem__):
         if total + costs[test] <= budget_seconds:
-            chosen.add(test)
+            chosen.append(test)
             total += costs[test]
     return chosen
 

@@ -9,7 +9,6 @@ import zlib
 from argparse import ArgumentTypeError
 from collections import Counter
 from collections.abc import Collection, Generator, Mapping
-from datetime import UTC, date, datetime
 from pathlib import Path
 
 import pytest
@@ -20,9 +19,10 @@ DURATIONS_FILE = ROOT / "tests" / "durations.txt"
 
 QUICK_SECONDS = 0.25
 """A test whose record is longer belongs to the sweep, unless it has the mark `quick`. Quicker ones are not recorded."""
-CHEAP_SECONDS = 0.3
-"""CI always runs the long tests up to this record, and those without one."""
-CI_SHARDS = 100
+VERDICT_FOLDERS = ("tests/core/", "tests/prover/", "tests/search/")
+CHEAP_SECONDS = 1.0
+"""CI always runs the long tests of `VERDICT_FOLDERS` up to this record."""
+CI_SHARDS = 200
 """CI runs one of so many shards of the other long tests. With fewer, the largest would exceed its time."""
 
 STALE_IDS = pytest.StashKey[list[str]]()
@@ -67,29 +67,34 @@ def find_shard(test: str, count: int) -> int:
     return zlib.crc32(test.encode()) % count + 1
 
 
-def find_daily_shard(day: date) -> int:
-    """Return the shard that CI runs for the commits of a day."""
-    return day.toordinal() % CI_SHARDS + 1
+def parse_ci_shard(text: str) -> int:
+    """Return the shard that --ci names by its number or by a commit. Shard 0 is empty. Raises ArgumentTypeError.
 
-
-def parse_day(text: str) -> date:
-    """Return the day of "YYYY-MM-DD", or for "HEAD" that of the last commit, in UTC. Raises ArgumentTypeError."""
+    Each commit has the shard after that of its parent. A shallow clone cannot count commits, and takes their hash.
+    """
+    if text.isdecimal() and int(text) <= CI_SHARDS:
+        return int(text)
     try:
-        if text != "HEAD":
-            return date.fromisoformat(text)
-        seconds = subprocess.check_output(["git", "log", "-1", "--no-show-signature", "--format=%ct"])
-        return datetime.fromtimestamp(int(seconds), UTC).date()
-    except (ValueError, OSError, subprocess.CalledProcessError):
-        raise ArgumentTypeError("write a day as YYYY-MM-DD, or HEAD in a git checkout") from None
+        commit = _ask_git("rev-parse", "--verify", "--quiet", f"{text}^{{commit}}")
+        if _ask_git("rev-parse", "--is-shallow-repository") == "true":
+            return find_shard(commit, CI_SHARDS)
+        return int(_ask_git("rev-list", "--count", commit)) % CI_SHARDS + 1
+    except (OSError, subprocess.CalledProcessError):
+        raise ArgumentTypeError(f"write a shard from 0 to {CI_SHARDS}, or a commit such as HEAD") from None
 
 
-def runs_in_ci(item: pytest.Item, seconds: float, day: date) -> bool:
-    """Return whether CI runs a long test on this day. `seconds` is its record, and 0 for a new test."""
+def _ask_git(*arguments: str) -> str:
+    return subprocess.check_output(["git", *arguments], text=True).strip()
+
+
+def runs_in_ci(item: pytest.Item, seconds: float | None, shard: int) -> bool:
+    """Return whether CI runs a test along with this shard. `seconds` is its record, and None for a new test."""
     if item.get_closest_marker("release_only"):
         return False
-    if item.get_closest_marker("every_change") or seconds <= CHEAP_SECONDS:
+    if seconds is None or item.get_closest_marker("every_change") or item.get_closest_marker("quick"):
         return True
-    return find_shard(item.nodeid, CI_SHARDS) == find_daily_shard(day)
+    is_cheap = item.nodeid.startswith(VERDICT_FOLDERS) and seconds <= CHEAP_SECONDS
+    return is_cheap or find_shard(item.nodeid, CI_SHARDS) == shard
 
 
 def find_stale_ids(recorded: Collection[str], collected: Collection[str], root: Path) -> list[str]:
@@ -118,14 +123,14 @@ def mark_long_tests(items: list[pytest.Item]) -> None:
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add --ci."""
-    text = "of the selected tests, run those that CI runs for a commit of this day: YYYY-MM-DD, or HEAD"
-    parser.addoption("--ci", metavar="DAY", type=lambda day: str(parse_day(day)), help=text)  # xdist passes only text
+    text = "of the selected tests, run those that CI runs for a commit (HEAD), with a shard (1, 2, ...), or always (0)"
+    parser.addoption("--ci", metavar="SHARD", type=parse_ci_shard, help=text)
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
-    """Say how to select the same tests on a later day."""
-    if day := config.getoption("--ci"):
-        terminalreporter.write_line(f"--ci={day} has shard {find_daily_shard(parse_day(day))} of {CI_SHARDS}")
+    """Say how to select the same tests after a further commit."""
+    if shard := config.getoption("--ci"):
+        terminalreporter.write_line(f"shard {shard} of {CI_SHARDS}: --ci={shard} selects it again")
 
 
 @pytest.hookimpl(trylast=True)
@@ -135,8 +140,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     With the longest files at the end, one worker would run alone for minutes.
     """
     recorded = read_durations(config.rootpath / DURATIONS_FILE.relative_to(ROOT))
-    if day := config.getoption("--ci"):
-        chosen = {item for item in items if runs_in_ci(item, recorded.get(item.nodeid, 0), parse_day(day))}
+    if (shard := config.getoption("--ci")) is not None:
+        chosen = {item for item in items if runs_in_ci(item, recorded.get(item.nodeid), shard)}
         config.hook.pytest_deselected(items=[item for item in items if item not in chosen])
         items[:] = [item for item in items if item in chosen]
     totals = Counter[Path]()

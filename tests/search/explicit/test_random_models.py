@@ -71,6 +71,7 @@ def test_the_reference_imports_no_engine() -> None:
 
 @pytest.mark.fuzz("16", "213", "3", "1", "29", "8")
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.every_change("2", "5", "65", "169")
 def test_all_engines_agree_with_the_reference(seed: int) -> None:
     tally: Counter[str] = Counter()
     assert compare_engines(draw_problem(seed), tally) == [], draw_problem(seed)
@@ -181,6 +182,7 @@ UNSOUND_REDUCTIONS = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("mistake", UNSOUND_REDUCTIONS)
+@pytest.mark.every_change
 def test_the_reduction_agrees_with_the_reference_and_an_unsound_one_does_not(
     mistake: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:

@@ -116,11 +116,13 @@ def list_violated(result: Result) -> list[str]:
         ("no-waiting", "NW-1a", {"losses": 1}, ["Delivery", "Agreement"]),
     ],
 )
+@pytest.mark.every_change
 def test_the_built_in_broadcasts_and_their_mistakes(name, reading, options, violated):
     bounds = Bounds(3, 1, dests="broadcast", **CUT | options)
     assert list_violated(compare(load_model(name, [reading]), bounds)) == violated
 
 
+@pytest.mark.every_change
 def test_an_idle_reply_that_matters_is_not_assumed_to_be_sent():
     """Only a repeated packet is acknowledged. That changes nothing at its receiver, but a crash can prevent it."""
     model = Echo(acks="repeated", counts_packets=False)
@@ -129,12 +131,14 @@ def test_an_idle_reply_that_matters_is_not_assumed_to_be_sent():
 
 
 @pytest.mark.slow
+@pytest.mark.every_change
 def test_a_repeated_packet_is_delivered_again_once_it_is_forgotten():
     """Random problems with these violations are rare among the small ones."""
     bounds = Bounds(2, 2, dests="broadcast", duplicates=1, crashes=1)
     assert {"CausalOrder", "FifoOrder", "Integrity"} <= set(list_violated(compare(Echo(forgets=True), bounds, 20_000)))
 
 
+@pytest.mark.every_change
 def test_a_search_that_cuts_no_step_short_is_noticed(monkeypatch):
     expand = reduced_search.expand_reduced
 

@@ -159,6 +159,7 @@ def test_counterexamples_are_as_short_as_without_symmetry_and_replay(model: str,
 
 @pytest.mark.parametrize(("model", "reading"), [("rst", "RST-5b"), ("ks", "KS-6c")])
 @pytest.mark.parametrize("tried", [NO_FULL_LEVELS, 5_000])
+@pytest.mark.every_change
 def test_a_reading_that_depends_on_process_numbers_is_refused(
     model: str, reading: str, tried: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -187,6 +188,7 @@ class Late(Null):
 
 
 @pytest.mark.parametrize("tried", [NO_FULL_LEVELS, 100])
+@pytest.mark.every_change
 def test_an_asymmetry_beyond_the_levels_explored_in_full_is_noticed(
     tried: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -206,6 +208,7 @@ class Deaf(Late):
         return None if state == (1, 0) else Step(state, delivered=(packet.message,))
 
 
+@pytest.mark.every_change
 def test_random_walks_detect_an_asymmetry_that_the_representatives_hide(monkeypatch: pytest.MonkeyPatch) -> None:
     bounds = Bounds(processes=3, sends=1, dests="broadcast")
     monkeypatch.setattr(process_symmetry, "UNREDUCED_STATES", NO_FULL_LEVELS)
@@ -219,6 +222,7 @@ def test_random_walks_detect_an_asymmetry_that_the_representatives_hide(monkeypa
 
 @pytest.mark.parametrize("stopped", ["interrupted", "the time limit of 600 s was reached"])
 @pytest.mark.parametrize(("test", "method"), [("UnreducedSearch", "levels"), ("SymmetrySearch", "_check_random_runs")])
+@pytest.mark.every_change
 def test_nothing_holds_if_a_symmetry_test_is_cut_short(
     test: str, method: str, stopped: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -259,6 +263,7 @@ class Ordered(Null):
         return Step((state[0], (*state[1], packet.message)), delivered=(packet.message,))
 
 
+@pytest.mark.every_change
 def test_states_that_are_not_functions_of_their_pasts_are_noticed() -> None:
     with pytest.raises(UsageError, match="pasts do not identify states"):
         explore_orbits(Ordered(), Bounds(processes=3, sends=3))
@@ -279,6 +284,7 @@ def test_states_that_are_not_functions_of_their_pasts_are_noticed() -> None:
         ("needs --search bfs", ("rst", "--search", "dfs")),
     ],
 )
+@pytest.mark.every_change
 def test_a_problem_unsuited_to_symmetry_is_refused_in_one_line(
     hint: str, arguments: tuple[str, ...], capsys: pytest.CaptureFixture[str]
 ) -> None:

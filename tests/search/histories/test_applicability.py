@@ -24,6 +24,8 @@ from precede.checker.support.errors import INCOMPLETE, STUCK, USAGE
 from precede.models import Model
 from precede.models.catalog import CATALOG
 
+pytestmark = pytest.mark.every_change
+
 
 def calls_of(model: str, bounds: Bounds, *readings: str) -> ModelCalls:
     return ModelCalls(load_model(model, readings), bounds)

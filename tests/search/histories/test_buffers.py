@@ -165,6 +165,7 @@ def test_a_right_loop_holds_by_symmetry_with_the_counts_of_the_search_without_it
     ],
     ids=["a packet is not sent", "a second delivery", "a receipt transmits", "two copies"],
 )
+@pytest.mark.every_change
 def test_a_model_that_does_more_than_buffer_gets_another_search(receive, packet_filter, verdict, tmp_path):
     model = write_model(tmp_path, receive, packet_filter)
     result = require_same_answer(model, sends=2, property=("Delivery", "Integrity"))
@@ -177,6 +178,7 @@ def test_an_early_return_with_the_defaults_of_a_step_keeps_the_symmetry(tmp_path
     assert (result.verdict, result.symmetry) == ("holds", "established")
 
 
+@pytest.mark.every_change
 def test_a_loop_over_the_senders_is_searched_without_symmetry(tmp_path):
     (file := tmp_path / "buffers.py").write_text(USER_FILES["buffers.py"].read_text())
     result = require_same_answer(f"{file}:Dicts", sends=3)

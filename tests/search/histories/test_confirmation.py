@@ -141,6 +141,7 @@ def run_for_json(capsys: pytest.CaptureFixture[str], *arguments: str) -> dict[st
     return document
 
 
+@pytest.mark.every_change
 def test_nondeterministic_sends_give_an_over_approximation_and_a_note(
     two_ways: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -236,6 +237,7 @@ def test_a_real_violation_is_still_confirmed_after_a_doubt(monkeypatch: pytest.M
     assert check_null() == without_doubt and without_doubt[:2] == ("violated", "light")
 
 
+@pytest.mark.every_change
 def test_light_pasts_are_refused_for_minimality() -> None:
     bounds = Bounds(3, 2)
     with pytest.raises(UsageError, match="light pasts do not decide these properties"):

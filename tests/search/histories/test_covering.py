@@ -21,6 +21,8 @@ from precede.checker.search.explicit.steps.abstraction_levels import FULL, LIGHT
 from precede.checker.search.explicit.storage.tables import Array
 from precede.checker.search.histories.closure import Closure
 
+pytestmark = pytest.mark.every_change
+
 
 def compute_closure(
     calls: ModelCalls, bounds: Bounds, weight: int = FULL

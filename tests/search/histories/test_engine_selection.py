@@ -132,6 +132,7 @@ def test_a_scenario_has_the_same_local_states_and_verdicts_by_histories(model, v
     assert (histories.verdict, histories.local_states) == (verdict, states.local_states)
 
 
+@pytest.mark.every_change
 def test_a_scripted_order_of_arrival_needs_global_states(tmp_path):
     (tmp_path / "script").write_text(SCRIPT + "arrive at 3: m3, m1\n")
     with pytest.raises(UsageError, match="scripted order of arrival"):

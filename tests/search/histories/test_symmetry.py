@@ -16,6 +16,8 @@ from precede.checker.search.histories import explore_histories
 from precede.checker.support.errors import USAGE, UsageError
 from precede.models import Message, Model, Packet, Step
 
+pytestmark = pytest.mark.every_change
+
 
 def represented_states(notes: tuple[str, ...]) -> int:
     text = next(note for note in notes if note.startswith("by symmetry"))

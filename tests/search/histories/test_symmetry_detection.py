@@ -62,6 +62,7 @@ def calls_of(model: Model, bounds: Bounds) -> ModelCalls:
     ],
     ids=str,
 )
+@pytest.mark.every_change
 def test_an_asymmetry_that_needs_three_known_sends_is_detected(model: Model, sends: int, property: str) -> None:
     bounds = Bounds(3, sends, dests="unicast")
     (unreduced,) = explore_histories(calls_of(model, bounds), bounds, (property,)).properties
@@ -89,6 +90,7 @@ def test_sampled_and_complete_symmetry_checks_give_the_same_counts(
     assert any("tested, not proved" in note for note in sampled.notes)
 
 
+@pytest.mark.every_change
 def test_a_sample_detects_a_frequent_asymmetry(monkeypatch: pytest.MonkeyPatch) -> None:
     bounds = Bounds(3, 5, dests="unicast")
     monkeypatch.setattr(symmetry_reduction, "MAX_FULL_CHECK_PAIRS", 1)

@@ -33,6 +33,8 @@ from precede.models import Message, Model, Packet, Signal, Step
 from precede.models.catalog import CATALOG
 from tests.common.support.slow_cases import sweep_except
 
+pytestmark = pytest.mark.every_change
+
 LOCAL_PROPERTIES = ("CausalOrder", "NoNeedlessDelay", "Integrity")
 
 

@@ -50,6 +50,7 @@ def test_the_models_of_the_manual_are_established(page: str, blocks: int, name: 
 
 
 @pytest.mark.parametrize(("model", "reading"), [("ks", "KS-6c"), ("rst", "RST-5b")])
+@pytest.mark.every_change
 def test_readings_that_take_destinations_in_order_are_not_established(model: str, reading: str) -> None:
     assert f"({model}.py, line" in str(explain_not_established(load_model(model, [reading]).model))
 
@@ -112,6 +113,7 @@ class Storing(Model):
         ("{(a, b): 0 for a in ps for b in ps}", "0", "for d in m.dests: s[None, d] = 1"),
     ],
 )
+@pytest.mark.every_change
 def test_a_stored_order_that_may_vary_is_not_established(start: str, control: str, update: str, tmp_path: Path) -> None:
     (tmp_path / "mine.py").write_text(STORING.format(start=start, control=control, update=update))
     reason = explain_not_established(load_model(f"{tmp_path}/mine.py:Storing").model)
@@ -139,6 +141,7 @@ def is_not_third(state: Any) -> bool:
     [{"engine": "states"}, {"groups": "1,2;2,3"}, {"crash": 1, "engine": "histories"}, {"property": is_not_third}],
     ids=lambda options: next(iter(options)),
 )
+@pytest.mark.every_change
 def test_other_searches_stay_without_symmetry(options: dict[str, Any]) -> None:
     document = check("rst", sends=2, **options).as_json()
     assert document["symmetry"] is document["omission_probability"] is None
@@ -158,6 +161,7 @@ def test_a_note_says_why_symmetry_is_not_established() -> None:
 
 
 @pytest.mark.usefixtures("all_long")
+@pytest.mark.every_change
 def test_a_mistake_of_the_analysis_leads_to_the_plain_search(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(dispatch, "explain_unknown_symmetry", lambda problem: None)
     options: dict[str, Any] = {"sends": 3, "reading": "RST-5b", "property": "NoNeedlessDelay"}

@@ -12,6 +12,8 @@ import pytest
 
 from tests.common.fixtures.symmetry_models import build_model, explain_asymmetric_calls, has_asymmetric_run
 
+pytestmark = pytest.mark.every_change
+
 FAVOURING = {
     "sequencer": "if me == 1: s.count += 1",
     "last process": "if me == s.n: return None",

@@ -7,6 +7,8 @@ import textwrap
 from pathlib import Path
 from random import Random
 
+import pytest
+
 from tests.common.fixtures.symmetry_models import build_model, explain_asymmetric_calls, has_asymmetric_run
 from tests.common.support.sampling import choose_seeds
 
@@ -59,6 +61,7 @@ def draw_block(rng: Random, header: str, depth: int) -> str:
     return header + "\n" + textwrap.indent("\n".join(body), " ")
 
 
+@pytest.mark.every_change
 def test_established_random_models_behave_alike_under_every_renaming(tmp_path: Path) -> None:
     seeds, established, asymmetric = choose_seeds(150), 0, 0
     for seed in seeds:
