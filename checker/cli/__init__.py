@@ -29,7 +29,7 @@ from precede.checker.support.signals import raise_on_termination
 from precede.checker.support.version import VERSION
 from .commands import check as _check  # the name `check` is taken when somebody imports the released `cli.check`
 from .common.earlier_outputs import prepare_outputs, print_kept_files
-from .common.java_offer import offer_java
+from .common.install_offers import offer_java
 from .help.pages import GroupedCommands, improve_help
 from .supervisor import after_crash, fork_supervised, report_exit_code
 

@@ -101,12 +101,12 @@ def wrap_text(text: str, width: int, whole: re.Pattern[str] | None = None) -> li
     return [line for line in lines if line]
 
 
-def fit_lines(lines: Iterable[Cell], hang: int = 2) -> list[Text]:
+def fit_lines(lines: Iterable[Cell], hang: int = 2, width: int | None = None) -> list[Text]:
     """Wrap the lines that are wider than the output, and indent their continuations by `hang` more cells.
 
     A command at the end of such a line gets a line of its own. Neither it nor other `PASTED_TEXT` is broken.
     """
-    width, fitted = output_width(), []
+    width, fitted = width or output_width(), []
     for cell in lines:
         for line in map(Text, cell.split("\n")) if isinstance(cell, str) else [cell]:
             fitted += [line] if line.cell_len <= width else _wrap_line(line, width, hang)

@@ -99,6 +99,10 @@ class SpecificationError(_ShortTraceback, PrecedeError):
     exit_code = 150
 
 
+class MissingDownload(SpecificationError):
+    """A specification needs a module that `precede tlc --install` downloads."""
+
+
 class ConfigurationError(_ShortTraceback, PrecedeError):
     """The bounds, the scenario or the configuration allow no run."""
 

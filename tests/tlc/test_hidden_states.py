@@ -133,6 +133,10 @@ Unhidden == Such(x' \in 0..3, x' > 1) /\ h' = h
 P == INSTANCE Pure WITH c <- x'
 Instantiated == P!Big /\ h' = h
 Computed == x' \in 0..1 /\ h' = Check(x')
+Keyed == [f \in Maps({1}) |-> 0] # [f \in Maps({2}) |-> 0]
+Filled == [1..2 -> BOOLEAN] # [{a} -> 0..0]
+Hollow == [1..0 -> BOOLEAN] # [{} -> 0..0]
+Sized == [Nodes -> 1..K] # [Nodes -> 2..K]
 """
 
 
@@ -212,6 +216,8 @@ def test_a_reduction_is_doubted_if_the_formulas_tell_merged_states_apart(configu
     **{name: ["1407"] for name in ("Defined", "Joined", "Domains", "United", "Deep", "Assigned")},
     "Queues": [], "EditedDefinition": ["1145"], "EditedField": ["1145"],
     "Apart": [], "Together": ["1145"], "Returned": ["1145"], "Named": [], "Short": [], "Appended": [],
+    "Keyed": [], "Filled": [], "Hollow": ["1407"], "Sized CONSTANTS Nodes = {n1} K = 2": [],
+    "Sized CONSTANTS Nodes = {} K = 2": ["1407"], "Sized CONSTANTS Nodes = {n1} K = 0": ["1407"],
 }.items())  # fmt: skip
 def test_a_defect_is_met_only_by_values_that_reach_it(configure, name, issues, monkeypatch):
     monkeypatch.setattr(known_defects, "_has_defect", lambda *_: True)

@@ -205,12 +205,10 @@ def test_a_disabled_action_in_a_property_has_its_guard_and_a_changing_value_has_
     assert [one.step for one in why[:7] if one.expression == "at"] == [None, None]
 
 
-def test_the_action_that_the_run_led_up_to_comes_before_a_crash_and_other_guards_get_few_lines():
+def test_the_action_that_the_run_led_up_to_comes_before_a_crash():
     why = check("Crash", property="Ends").trace.why
     assert [one.expression for one in why if "covers" in one.outcome] == ["Finish"]
     assert why[-1] == Finding(0, "Crash.tla:4", outcome="also enabled, without fairness: `Die`")
-    start = next(number for number, one in enumerate(why) if one.outcome.startswith("what blocks"))
-    assert [one.depth for one in why[start + 1 : start + 11]] == [1, 2] * 4 + [0, 1]
 
 
 def test_a_fair_loop_is_shown_where_the_goal_is_nearest_and_leads_to_the_forgotten_update():

@@ -56,12 +56,11 @@ class TestWithTlc:
 
     def test_a_run_that_ends_has_one_sentence_and_no_word_of_an_unused_action(self):
         result = check("Phase", verbose=True)
-        assert list_reason(result)[:6] == [
+        assert list_reason(result)[:5] == [
             ("Phase.tla:5", 'no guard accepts `stage` = "spinning", which this line has set in step 2'),
             ("Phase.tla:8", 'a guard of `Next`, `stage = "wash"`, is false'),
             ("Phase.tla:9", 'a guard of `Next`, `stage = "rinse"`, is false'),
             ("Phase.tla:10", 'a guard of `Next`, `stage = "spin"`, is false'),
-            ("", "if a run may end here, give --no-deadlock"),
             ("", "the conditions in step 2, `Rinse`:"),
         ]
         assert "In full:" in str(result) and "SpinGently" not in str(result)
@@ -72,6 +71,7 @@ class TestWithTlc:
         assert [one.text for one in reason if "fairness" in one.text] == [
             "`Do(5)` stays enabled, but no fairness condition covers it",
             "the fairness conditions include `WF_n(Do(0))`",
+            "more fairness would exclude this run; whether the property then holds was not checked",
         ]
 
     def test_an_invariant_has_the_assignment_that_set_its_value(self):

@@ -13,6 +13,7 @@ from precede.checker.benchmarks.suite import USER_FILES
 from precede.checker.cli import run
 from precede.checker.output.viewer.tla_document import build_tla_document
 from precede.checker.tlc.specs.explanation import runner
+from precede.checker.tlc.specs.workspace import Workspace
 from tests.common.support.tla_cases import CASES
 from tests.common.support.tla_runs import needs_java
 
@@ -74,6 +75,36 @@ class TestWithTlc:
         (tmp_path / "Claims.tla").write_text(text)
         reason = check("Claims", tmp_path).trace.brief
         assert [(one.location, one.outcome) for one in reason if "ran in step" in one.outcome] == cited
+
+    @pytest.mark.parametrize("fairness", ["", "WF_vars(Bump) /\\ "])
+    def test_liveness_has_each_false_alternative_before_any_word_on_fairness(self, fairness, tmp_path):
+        text = (FOLDER / "Booking.tla").read_text()
+        (tmp_path / "Booking.tla").write_text(text.replace("WF_vars", f"{fairness}WF_vars"))
+        reason = check("Booking", tmp_path, property="Ends", deadlock=False).trace.brief
+        cited = [one.location for one in reason if one.role.startswith("a guard") or "fairness" in one.text]
+        assert cited[:3] == ["Booking.tla:8", "Booking.tla:9", "Booking.tla:10"]
+
+    def test_an_unfair_process_that_would_reach_the_goal_gets_its_keyword(self):
+        assert "`fair process`" in " ".join(str(check("Belt", property="Boxed", deadlock=False)).split())
+
+    def test_a_run_that_ends_has_its_hint_first_and_a_reason_of_one_screen(self, monkeypatch):
+        def record(workspace):
+            longest.extend(max(map(len, module.text.split("\n"))) for module in workspace.modules.values())
+            return write(workspace)
+
+        longest, write = [], Workspace.write
+        monkeypatch.setattr(Workspace, "write", record)
+        result = check("Wide")
+        text = str(result)
+        assert "--no-deadlock" in text.split("\n")[0] and text.count("--no-deadlock") == 1
+        reason = text[text.index("Why no action") :].partition("\n\n")[0]
+        assert 20 < len(reason.split("\n")) <= 40 and "`Reopen`" in reason
+        assert ["n: 1 -> 2" in str(replace(result, verbose=flag)) for flag in (False, True)] == [False, True]
+        assert max(longest) < 20_000, "the bundled TLC reads a line in quadratic time"
+
+    def test_a_function_on_a_set_of_functions_cites_no_defect(self):
+        result = check("Lazy", invariant="Short")
+        assert (result.exit_code, result.caveats) == (12, ())
 
     def test_the_page_marks_a_call_and_no_false_disjunct(self):
         (section,) = build_tla_document(check("Voter", invariant="sent = {}").trace)["pane"]["sections"]

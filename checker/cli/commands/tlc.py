@@ -29,10 +29,11 @@ from precede.checker.api.tlc_check import (
     translate_command_line,
 )
 from precede.checker.core.job_result import JobResult
-from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.errors import EnvironmentProblem, MissingDownload, UsageError
 from precede.checker.support.options import Section
 from precede.checker.support.progress import ProgressLine
 from ..common.declared_options import declared_option, declared_options, option_in
+from ..common.install_offers import offer_tlc
 from ..common.options import (
     STDOUT,
     console_for,
@@ -147,6 +148,11 @@ def tlc(model: str, trace_target: str | None, json_target: str | None, **values:
             result = run_spec_check(options, progress, print_line=console_for(json_target).print)
             return replace(result, trace_file=trace_target)
 
+        try:
+            return run_and_report(check, options, trace_target, json_target)
+        except MissingDownload as error:
+            if not offer_tlc(str(error)):
+                raise
         return run_and_report(check, options, trace_target, json_target)
     return run_and_report(run_cross_check, options, trace_target, json_target)
 

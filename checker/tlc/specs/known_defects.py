@@ -10,6 +10,7 @@ syntax tree. Whether a TLC has a defect is found by letting it evaluate a test, 
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from itertools import pairwise
@@ -134,6 +135,7 @@ class _ValueFlow:
     def __init__(self, formulas: CheckedFormulas) -> None:
         self.formulas = formulas
         self.nodes = list(formulas.walk(formulas.checked))
+        self.domains = [one for node in self.nodes if node.builtin in FUNCTIONS for one in node.sets]
         self.inputs: dict[Node, list[tuple[Node, int]]] = defaultdict(list)
         """For a parameter or variable, the expressions of which it can be the value ITSELF, or a MEMBER."""
         self.arguments: dict[Node, list[Node]] = defaultdict(list)
@@ -199,12 +201,14 @@ class _ValueFlow:
         return is_number or node.builtin in PREDICATES
 
     def find_compared_sets(self) -> tuple[list[Node], set[Node]]:
-        """Return the comparisons that may have a set `[S -> T]` on both sides, and those sets.
+        """Return the comparisons that may have a set `[S -> T]` with an empty S or T on both sides, and those sets.
 
         For example, the value of `pair[1]` with no selection is a value of `pair` with one. If
         `pair == <<[S -> T], 0>>`, the tuple uses up that selection, and `[S -> T]` is reached with none.
         """
-        if not any(node.builtin == "$SetOfFcns" for node in self.nodes):
+        sets = (node for node in self.nodes if node.builtin == "$SetOfFcns")
+        suspects = {(node, ITSELF) for node in sets if not all(map(self._has_members, node.operands))}
+        if not suspects:
             return [], set()
         sides: dict[Node, list[Selected]] = {}  # for each comparison, the two values that it compares
         for node in self.nodes:
@@ -216,15 +220,28 @@ class _ValueFlow:
             # Fewer selections can only find more, since a whole value contains its parts.
             return self._list_sources(expression, min(count, MAX_SELECTIONS))
 
-        def is_function_set(value: Selected) -> bool:
-            expression, count = value
-            return expression.builtin == "$SetOfFcns" and count == ITSELF
-
         all_sides = [side for pair in sides.values() for side in pair]
-        graph = FlowGraph[Selected](all_sides, list_sources, is_function_set)
+        graph = FlowGraph[Selected](all_sides, list_sources, suspects.__contains__)
         uses = [node for node, pair in sides.items() if graph.reaching.issuperset(pair)]
         compared = [side for use in uses for side in sides[use]]
         return uses, {node for node, _ in graph.find_targets(compared)}
+
+    def _has_members(self, node: Node) -> bool:
+        """Return whether a set is evidently not empty, as `{a}`, `1..2` and BOOLEAN are."""
+        node = self.formulas.unfold(node)
+        if self.formulas.origin(node)[1] == "..":
+            low, high = map(self._read_literal, node.operands)
+            return low.isdecimal() and high.isdecimal() and int(low) <= int(high)
+        is_listed = (
+            node.operands if node.builtin == "$SetEnumerate" else re.match(r'{\s*["\w]', self._read_literal(node))
+        )
+        return bool(is_listed) or node.builtin in ("BOOLEAN", "SUBSET")
+
+    def _read_literal(self, node: Node) -> str:
+        """Return the text of a number, or of a constant's value in the configuration; else ""."""
+        node = self.formulas.unfold(node)
+        symbol = self.formulas.symbol_of(node)
+        return node.findtext("IntValue", "") if symbol is None else self.formulas.values.get(symbol, "").strip()
 
     def _list_sources(self, node: Node, count: int) -> list[Selected]:
         """Return the expressions from which a node takes its value, each with the selections that are then left.
@@ -243,8 +260,11 @@ class _ValueFlow:
         if builtin in LAZY_SETS or self.formulas.origin(node) == ("Sequences", "Seq"):
             return [(operand, max(count - 1, 1) if count else 0) for operand in operands]
         if builtin in CONSTRUCTORS:
-            parts = [*operands, *(domains if builtin in FUNCTIONS and not count else ())]
-            return [(part, max(count - 1, 0)) for part in parts]
+            # TLC compares functions key by key. Only DOMAIN gives it the set of the keys as it was written.
+            keys = [(one, MEMBER) for one in domains if builtin in FUNCTIONS and not count]
+            return [(operand, max(count - 1, 0)) for operand in operands] + keys
+        if builtin == "DOMAIN":
+            return [(operands[0], ITSELF), *((one, ITSELF) for one in self.domains if not count)]
         if builtin in SELECTORS:
             return [(operands[0], count + 1)]
         # A union or the like is a new set, which takes only the members of its operands.
@@ -292,8 +312,8 @@ class _ValueFlow:
         if node.builtin not in FUNCTIONS:
             return False
         domain = self.formulas.unfold(node.sets[0])
-        if (symbol := self.formulas.symbol_of(domain)) is not None and symbol in self.formulas.values:
-            return not any(map(str.isalpha, self.formulas.values[symbol]))
+        if literal := self._read_literal(domain):
+            return not any(map(str.isalpha, literal))
         return domain.builtin != "$SetEnumerate" or domain.find("operands/StringNode") is None
 
     def _list_unevaluated(self, value: Entered) -> list[Entered]:

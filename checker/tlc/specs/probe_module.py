@@ -243,7 +243,9 @@ def format_probe_data(value: Value, search: Search, constants: dict[str, str]) -
             return type(part)(map(hide, part))
         return Symbol(f"Tail({format_value(f'#{part}')})") if part in literals else part
 
-    return format_value(hide(name_model_values(value, set(search.config.names("CONSTANT")), constants)))
+    text = format_value(hide(name_model_values(value, set(search.config.names("CONSTANT")), constants)))
+    # The bundled TLC looks for PlusCal in each line, in a time that grows with the square of the line's length.
+    return re.sub(rf"{STRING.pattern}|,|@@", "\\g<0>\n", text)
 
 
 def configure_probe(config: ConfigFile, constants: Mapping[str, str]) -> None:

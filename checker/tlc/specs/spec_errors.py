@@ -27,6 +27,7 @@ from ..traces.tla_trace import SPAN, locate_error
 from .syntax_tree import SyntaxTree
 from .workspace import Workspace
 
+CHOSEN_JAR = ("--jar", JAR_VARIABLE)
 NEWER_MODULES = ("TLCExt", "Json")
 COMMUNITY_MODULES = re.compile(
     "BagsExt|Bitwise|CSV|Combinatorics|DifferentialEquations|DyadicRationals|FiniteSetsExt|Folds|Functions|GraphViz|"
@@ -165,21 +166,33 @@ def _explain_missing_module(name: str, workspace: Workspace, jar: Jar) -> str:
     if name in NEWER_MODULES:
         advice = f"it needs a newer TLC than {jar.version}: {HOW_TO_UPDATE}"
     elif COMMUNITY_MODULES.fullmatch(name):
-        advice = f"it is one of the CommunityModules, which `{INSTALL_COMMAND}` downloads with a current TLC"
-        if jar.origin.endswith(("--jar", JAR_VARIABLE)):
-            advice += f"; then do without {jar.origin}"
+        advice = (
+            "it is one of the CommunityModules: name the folder `modules` of github.com/tlaplus/CommunityModules "
+            f"with --library, or let `{INSTALL_COMMAND}` download them with a current TLC"
+        )
+        advice += f"; then do without {jar.origin}" if jar.origin.endswith(CHOSEN_JAR) else ""
     else:
         advice = f"put {name}.tla beside the specification, or name its folder with --library"
-    if folders := _find_nearby(name, workspace.folders[0]):
+    # The user's module may only share the name of a published one, and a neighbouring project's copy may differ.
+    home, is_known = workspace.folders[0], _is_published(name)
+    if folders := _find_nearby(name, [home] if is_known else [home, home / os.pardir]):
         options = ", or ".join(format_command("--library", folder) for folder in folders[:3])
-        is_known = name in NEWER_MODULES or COMMUNITY_MODULES.fullmatch(name)  # the user's may only share its name
         advice = f"give {options}; or else {advice}" if is_known else f"give {options}"
     return f"{next(places, workspace.locate(workspace.root))}: the module {name} is missing; {advice}"
 
 
-def _find_nearby(module: str, home: Path) -> list[str]:
-    """Return the folders below `home` that have the module; if there is none, those beside or above it."""
-    for top in (home, home / os.pardir):
+def _is_published(module: str) -> bool:
+    return module in NEWER_MODULES or bool(COMMUNITY_MODULES.fullmatch(module))
+
+
+def lacks_download(lines: Sequence[str], jar: Jar) -> bool:
+    """Return whether SANY misses a module that the same command would find after `precede tlc --install`."""
+    return any(map(_is_published, MISSING_MODULE.findall("\n".join(lines)))) and not jar.origin.endswith(CHOSEN_JAR)
+
+
+def _find_nearby(module: str, tops: Sequence[Path]) -> list[str]:
+    """Return the folders that have the module, below the first of the `tops` that has any."""
+    for top in tops:
         folders, found = [top], []
         for folder in islice(folders, MAX_FOLDERS):  # the list grows, so the nearest come first
             if os.path.isfile(folder / f"{module}.tla"):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from precede.checker.support.errors import ConfigurationError, SpecificationError
+from precede.checker.support.errors import ConfigurationError, MissingDownload, SpecificationError
 from ..common.output import ASSUMPTION_FALSE, NO_INITIAL_STATE, WRONG_OPTION, TlcOutput
 from ..common.process import PARSE_ERROR, TlcProcess, raise_crash_error
 from ..traces.tla_trace import SPAN, Failure, locate_error
@@ -30,7 +30,8 @@ def find_failure(
     config = setup.config
     jar = tools.run.jar
     if process.exit_status.code == PARSE_ERROR:
-        raise SpecificationError(spec_errors.explain_parse_error(output.free_text, workspace, jar))
+        error = MissingDownload if spec_errors.lacks_download(output.free_text, jar) else SpecificationError
+        raise error(spec_errors.explain_parse_error(output.free_text, workspace, jar))
     if output.kind is not None:  # TLC has reported a violation
         name = output.violated or ""
         if output.kind in ("liveness", "step") and (not name or SPAN.search(name)):

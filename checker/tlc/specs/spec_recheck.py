@@ -100,7 +100,7 @@ def _restrict_to_states(search: Search, states: Sequence[Mapping[str, Value]], c
     # The values are in a module of their own, since the user's may not extend Integers and TLC, which they need.
     declaration = f"CONSTANTS {', '.join(constants.values())}" if constants else ""
     lines = [f"---- MODULE {STATES_MODULE} ----", "EXTENDS Integers, TLC", declaration]
-    lines += [f"States == <<{', '.join(rows)}>>", f"Same(left, right) == {comparison}", "===="]
+    lines += ["States == <<", ",\n".join(rows), ">>", f"Same(left, right) == {comparison}", "===="]
     workspace.modules[STATES_MODULE] = Module(Path(f"{STATES_MODULE}.tla"), "\n".join(lines))
     is_listed = f"PrecedeRun!Same(<<{', '.join(variables)}>>, PrecedeRun!States[precede_index])"
     for definition in (

@@ -19,13 +19,13 @@ from precede.checker.support.verdicts import Verdict, verdict_exit_code
 from ..common.coverage import ActionCount, format_action_counts
 from ..common.output import Reported
 from ..common.process import UNLIMITED_WALKS, Simulation
-from ..traces.findings import Finding
+from ..traces.findings import MAX_NAME, Finding, shorten
 from ..traces.tla_trace import Failure, TlaTrace
 from ..traces.trace_text import counterexample_lines, postcondition_lines
 
 MAX_PRINTED_LINES = 100
 MAX_LISTED_VIOLATIONS = 20
-MAX_STATE_LENGTH = 120
+MAY_END = "if runs are meant to end, give --no-deadlock, or write CHECK_DEADLOCK FALSE"
 
 
 class Remarks(NamedTuple):
@@ -44,7 +44,7 @@ class Remarks(NamedTuple):
             lines += [Text(), Text("printed by the specification"), *fit_lines(f"  {printable(s)}" for s in shown)]
         if self.printed_lines > len(shown):
             lines.append(Text(f"  and {self.printed_lines - len(shown):,} more lines; -userFile FILE writes them all"))
-        notes = fit_lines(f"note: {printable(warning)}" for warning in self.warnings)
+        notes = fit_lines(f"note: {printable(warning)}" for warning in self.warnings if warning != MAY_END)
         return [*lines, Text(), *notes] if notes else lines
 
 
@@ -149,7 +149,7 @@ class SpecResult(JobResult):
 
     def lines(self) -> list[Text]:
         """Return the verdict and the counts, then the counterexample, coverage, printed values and warnings."""
-        summary = "; ".join([self._summary(), *self.caveats])
+        summary = "; ".join([self._summary(), *self.caveats, *(one for one in self.warnings if one == MAY_END)])
         lines = [] if summary == self.announced else format_verdict(self.verdict, summary)
         lines += fit_lines([printable(self._describe_search())])
         if self.trace is not None:
@@ -168,7 +168,7 @@ class SpecResult(JobResult):
         for number, one in enumerate(self.violations, 1):
             title = Failure(one.kind, one.name).title
             if number <= MAX_LISTED_VIOLATIONS or title not in titles:
-                state = one.state if len(one.state) <= MAX_STATE_LENGTH else f"{one.state[:MAX_STATE_LENGTH]}..."
+                state = shorten(one.state, MAX_NAME)
                 where = f" after {counted(one.steps, 'step')}, with {state}" if state else ""
                 lines.append(f"  {number}. {title}{where}")
             titles.add(title)

@@ -57,7 +57,7 @@ from .reductions import Doubt, find_doubts
 from .spec_evidence import Evidence, collect_evidence
 from .spec_failure import NO_INITIAL_STATE_CODES, find_failure
 from .spec_recheck import confirm_violation, find_violated_property
-from .spec_result import Remarks, SpecResult
+from .spec_result import MAY_END, Remarks, SpecResult
 from .spec_setup import SpecRun, SpecSetup
 from .spec_tools import Search, Tools, ToolStopped
 from .syntax_tree import Level, parse_module
@@ -337,7 +337,7 @@ class Session:
             failure = failure._replace(name=confirmed.name)
         if failure.kind != "error" and process.output.trace:  # any other verdict may still change
             title = self.setup.restore_expressions(failure.title)
-            self.announce_violation("; ".join([title, *self.caveats]))
+            self.announce_violation("; ".join([title, *self.caveats, *self._advise_on_end(process.output, failure)]))
         trace = self.build_trace(confirmed.process if confirmed else process, failure)
         return self._build_result(process, failure, trace)
 
@@ -496,18 +496,17 @@ class Session:
         warnings = self.list_messages(output, known_errors=int(is_in_verdict))
         warnings += sorted(self.tools.omissions.values())
         warnings += [divergence.warning for divergence in self.divergences]
-        if failure is not None and failure.kind == "deadlock" and self._may_be_meant_to_end(output):
-            warnings.append("if runs are meant to end, give --no-deadlock, or write CHECK_DEADLOCK FALSE")
+        warnings += self._advise_on_end(output, failure)
         if jar.is_old:
             warnings.append(f"this TLC is from {jar.built} and has known wrong answers; {HOW_TO_UPDATE}")
         return warnings
 
-    def _may_be_meant_to_end(self, output: TlcOutput) -> bool:
-        """A PlusCal algorithm says itself where it ends: with every process at the label "Done"."""
-        if not any(module.algorithm for module in self.workspace.modules.values()):
-            return True
+    def _advise_on_end(self, output: TlcOutput, failure: Failure | None) -> list[str]:
+        """Return the hint for a deadlock that may be meant. PlusCal ends only with every process at "Done"."""
+        has_algorithm = any(module.algorithm for module in self.workspace.modules.values())
         counter = output.trace[-1].get("pc") if output.trace else None
-        return ({label for _, label in list_pairs(counter)} or {counter}) == {"Done"}
+        is_done = ({label for _, label in list_pairs(counter)} or {counter}) == {"Done"}
+        return [MAY_END] if failure and failure.kind == "deadlock" and (is_done or not has_algorithm) else []
 
     def _find_stop_reason(self, process: TlcProcess) -> str | None:
         """Return why a run without a failure proves nothing; None if it shows that all formulas hold."""

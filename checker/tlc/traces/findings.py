@@ -12,7 +12,8 @@ MAX_FINDINGS = 400
 MAX_REASON = 12
 """The lines to which the formula in the short form of an explanation is shortened."""
 MAX_DEPTH = 100
-MAX_TEXT = 1000
+MAX_TEXT, MAX_PRINTED, MAX_NAME = 1000, 300, 120
+"""The characters of a text in a file, of one on the terminal, and of the names and arguments within a sentence."""
 CONDITIONS = "the conditions in "
 """Begins the last part of a reason, which only --verbose shows. Its values are those before some step."""
 LEFT_OUT = "left out: "
@@ -57,7 +58,7 @@ def limit_findings(findings: Sequence[Finding]) -> tuple[Finding, ...]:
     kept = [one for one in findings if one.depth <= MAX_DEPTH][: MAX_FINDINGS - 1]
     if len(kept) < len(findings):
         kept.append(Finding(outcome=f"and {len(findings) - len(kept):,} more lines"))
-    return tuple(one._replace(expression=_clip(one.expression), outcome=_clip(one.outcome)) for one in kept)
+    return tuple(one._replace(expression=shorten(one.expression), outcome=shorten(one.outcome)) for one in kept)
 
 
 def take_entries(findings: Sequence[Finding], limit: int) -> Sequence[Finding]:
@@ -95,5 +96,9 @@ def parse_findings(top: JsonFields, name: str, steps: int) -> tuple[Finding, ...
     )
 
 
-def _clip(text: str) -> str:
-    return text if len(text) <= MAX_TEXT else f"{text[: MAX_TEXT - 3]}..."
+def shorten(text: str, limit: int = MAX_TEXT) -> str:
+    """Return at most `limit` characters. A long value ends after one of its items, if that keeps half."""
+    if len(text) <= limit:
+        return text
+    end = text.rfind(", ", limit // 2, limit - 3) + 1 or limit - 4
+    return f"{text[:end]} ..."

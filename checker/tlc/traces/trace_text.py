@@ -11,21 +11,20 @@ from rich.text import Text
 
 from precede.checker.core.trace.values import printable
 from precede.checker.render import Arrow, Chart, Row, draw_text
-from precede.checker.render.report import fit_lines
+from precede.checker.render.report import WIDTH, fit_lines
 from precede.checker.render.text import MAX_ROWS
 from precede.checker.support.errors import UsageError
 from precede.checker.support.shell import format_command
 from ..common.values import format_value
 from .changes import list_changes
-from .findings import Finding, list_set_in
+from .findings import MAX_PRINTED, Finding, list_set_in, shorten
 from .message_containers import MESSAGE_NAME
 from .messages import NO_MESSAGES, Messages, explain_no_diagram, find_messages
 from .tla_trace import State, TlaTrace
 
 MAX_STEPS = 40
 MAX_CHANGES = 12
-MAX_CHARACTERS = 300
-MAX_ROLE = 200
+MAX_RUN_LINES = 150
 TRACE_FILE = "run.json"
 POSTCONDITION_TITLE = "Why the postcondition is false"
 
@@ -85,8 +84,13 @@ def counterexample_lines(trace: TlaTrace, verbose: bool = False, file: str | Non
     lines = _opening(trace, messages, MAX_ROWS) + _finding_lines(trace, verbose, file)
     if skipped:
         lines += fit_lines([f"{skipped:,} steps are not listed; --trace FILE and `precede trace show FILE` list all"])
-    steps = range(skipped + 1, len(trace.states))
-    lines += fit_lines([*_run_lines(trace, list(steps), initial=not skipped, whole=False)])
+    steps = list(range(skipped + 1, len(trace.states)))
+    run = fit_lines(_run_lines(trace, steps, initial=not skipped, whole=False))
+    if len(run) > MAX_RUN_LINES and steps and not verbose:
+        names = (_name_step(trace, step, whole=False) for step in steps[:-1])
+        last = _run_lines(trace, steps[-1:], initial=False, whole=False)
+        run = fit_lines([Text("--verbose lists what each step changes", "dim"), *names, *last])
+    lines += run
     # Most specifications have no messages, and their authors do not miss a diagram.
     expects_diagram = any(map(MESSAGE_NAME.search, trace.states[0]))
     return lines + _missing_diagram_lines(trace, messages) if expects_diagram else lines
@@ -212,6 +216,11 @@ def _listing_command(trace: TlaTrace, file: str | None) -> list[Text]:
     return [Text(f"  {heading}", "dim"), Text(printable(f"    {command}"), "dim")]
 
 
+def count_printed_lines(findings: Sequence[Finding]) -> int:
+    """Return the lines that a reason takes in a pipe. The terminal's own width must not change what a trace stores."""
+    return len(fit_lines(_format_findings(findings, whole=False), hang=4, width=WIDTH))
+
+
 def _format_findings(findings: Sequence[Finding], whole: bool) -> Iterator[Text]:
     """Yield a line for each finding. A location is given where it differs from the one before."""
     previous = ""
@@ -219,9 +228,8 @@ def _format_findings(findings: Sequence[Finding], whole: bool) -> Iterator[Text]
         place = "" if finding.location in ("", previous) else f"{printable(finding.location)}: "
         since = f" ({finding.since})" if finding.since else ""
         indent = "  " * (finding.depth + 1)
-        if not whole and len(finding.role) > MAX_ROLE:  # or it would crowd out the formula
-            finding = finding._replace(role=f"{finding.role[:MAX_ROLE]}...")
-        yield Text.assemble(indent, (place, "dim"), _shorten(finding.text, whole), (since, "yellow"))
+        text = printable(finding._replace(outcome=_shorten(finding.outcome, whole)).text)
+        yield Text.assemble(indent, (place, "dim"), text, (since, "yellow"))
         previous = finding.location or previous
 
 
@@ -237,14 +245,9 @@ def _run_lines(trace: TlaTrace, steps: list[int], initial: bool, whole: bool, st
         yield Text(f"{0:>{width}}  the initial state", style="bold")
         yield from _state_lines(trace.states[0], indent, whole)
     for step in steps:
-        action = trace.actions[step - 1]
         if step - 1 == trace.loop:
             yield Text("the loop begins", style="yellow")
-        name = _shorten(action.name or "a step", whole)
-        place = f"  {printable(action.location)}" if action.location else ""
-        expressions = ", ".join(list_set_in(trace.brief, step))
-        mark = f"  <- sets {_shorten(expressions, whole)}" if expressions else ""
-        yield Text.assemble((f"{step:>{width}}  {name}", "bold"), (place, "dim"), (mark, "yellow"))
+        yield _name_step(trace, step, whole)
         if states:
             yield from _state_lines(trace.states[step], indent, whole)
         else:
@@ -255,6 +258,15 @@ def _run_lines(trace: TlaTrace, steps: list[int], initial: bool, whole: bool, st
     if trace.actions and not states and (trace.loop is None or trace.stutters):
         yield Text("the last state", style="bold")
         yield from _state_lines(trace.states[-1], indent, whole)
+
+
+def _name_step(trace: TlaTrace, step: int, whole: bool) -> Text:
+    action, width = trace.actions[step - 1], len(str(len(trace.actions)))
+    name = _shorten(action.name or "a step", whole)
+    place = f"  {printable(action.location)}" if action.location else ""
+    expressions = ", ".join(list_set_in(trace.brief, step))
+    mark = f"  <- sets {_shorten(expressions, whole)}" if expressions else ""
+    return Text.assemble((f"{step:>{width}}  {name}", "bold"), (place, "dim"), (mark, "yellow"))
 
 
 def _change_lines(before: State, after: State, indent: str, whole: bool) -> Iterator[Text]:
@@ -274,6 +286,4 @@ def _state_lines(state: State, indent: str, whole: bool) -> Iterator[Text]:
 
 
 def _shorten(text: str, whole: bool) -> str:
-    if whole or len(text) <= MAX_CHARACTERS * 1.2:  # the remark would be as long as what it replaces
-        return printable(text)
-    return f"{printable(text[:MAX_CHARACTERS])}... ({len(text) - MAX_CHARACTERS:,} more characters)"
+    return printable(text if whole else shorten(text, MAX_PRINTED))

@@ -12,7 +12,10 @@ from typing import NamedTuple
 
 from precede.checker.support.progress import counted, join_with_and
 from ...traces.findings import LEFT_OUT, MAX_REASON, Finding
+from ...traces.trace_text import count_printed_lines
 
+SCREEN = 36
+"""The printed lines of a reason, without its title and the hints below it."""
 MIN_ENTRY = 4
 """So many lines suffice for a formula, its witness and its values."""
 CASES_SHOWN = re.compile(r", of which \d+ follow")
@@ -37,23 +40,29 @@ def take_first_entry(findings: Sequence[Finding]) -> list[Finding]:
     return [first, *(take_first_entry(below) if first.is_heading else below)]
 
 
-def abridge(findings: Sequence[Finding], limit: int, noun: str = "alternative") -> list[Finding]:
-    """Return at most `limit` lines. Details go first, and then whole alternatives, the last ones first.
+def abridge(
+    findings: Sequence[Finding], limit: int, noun: str = "alternative", beside: Sequence[Finding] = ()
+) -> list[Finding]:
+    """Return at most `limit` findings, which fit a screen together with those `beside` them.
 
-    The first formula keeps its values. A last line counts what is left out, and calls the alternatives by `noun`.
+    Details go first, and then whole alternatives, the last ones first. The first formula keeps its values.
+    A last line counts what is left out, and calls the alternatives by `noun`.
     """
-    lines = _skip_links(findings, limit)
-    if len(lines) <= limit:
+    lines, room = _skip_links(findings, limit), max(SCREEN - count_printed_lines(beside), SCREEN // 3)
+
+    def overflows(added: int) -> bool:
+        return len(lines) + added > limit or count_printed_lines(lines) + added > room
+
+    if not overflows(0):
         return lines
     whole = len(lines)
     alternatives = sum(map(_is_alternative, lines))
     first_value = next((n for n, line in enumerate(lines) if line.expression and not line.location), 0)
     for number in range(whole - 1, first_value + 1, -1):
         has_details = number + 1 < len(lines) and lines[number + 1].depth > lines[number].depth
-        if len(lines) >= limit and not has_details and not _is_alternative(lines[number]):
+        if not has_details and not _is_alternative(lines[number]) and overflows(1):
             del lines[number]
-    del lines[limit - 1 :]
-    while len(lines) > 1 and (lines[-1].is_heading or lines[-1].text.startswith("for ")):
+    while len(lines) > 1 and (overflows(1) or lines[-1].is_heading or lines[-1].text.startswith("for ")):
         lines.pop()
     alternatives -= sum(map(_is_alternative, lines))
     details = whole - len(lines) - alternatives
@@ -90,4 +99,5 @@ def compose(formula: Sequence[Finding], cause: Sequence[Finding], origins: Seque
     """Return the three parts of a reason. The formula makes room for the others."""
     origins = origins[:MIN_ENTRY]
     room = MAX_REASON - len(origins) - len(cause)
-    return [*abridge(formula, max(room, MIN_ENTRY + 1)), *abridge(cause, MAX_REASON), *origins]
+    formula = abridge(formula, max(room, MIN_ENTRY + 1), beside=[*cause, *origins])
+    return [*formula, *abridge(cause, MAX_REASON, beside=[*formula, *origins]), *origins]

@@ -198,7 +198,7 @@ class Companions:
             return [node]
         if node.builtin == "$Nop":  # a reference such as Inv!2, whose operand stands elsewhere
             return []
-        return [found for child in node for found in self._list_bulleted(child)]
+        return [found for child in node if child.tag != "location" for found in self._list_bulleted(child)]
 
     def _is_original(self, symbol: Node) -> bool:
         if symbol.find("body/*") is None or symbol.body.tag == "SubstInNode":

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Container, Iterator, Sequence
 
 from precede.checker.support.progress import join_with_and
-from ...traces.findings import Finding
+from ...traces.findings import MAX_NAME, Finding, shorten
 from ...traces.tla_trace import State
 from ..pluscal_map import ALGORITHM
 from ..syntax_tree import Node
@@ -18,7 +18,6 @@ PROGRAM_COUNTER = re.compile(r'(\\A self \\in ProcSet ?: )?pc(\[.*\])? = "\w+"')
 MAX_NAMES = 4
 MAX_CASES = 4
 """For how many cases of one guard the values are shown. A first guard, which says less, gets one if others follow."""
-MAX_NAME = 200
 
 NamesByReport = dict[tuple[Finding, ...], list[str]]
 """For each report on a guard, the actions for which it was made."""
@@ -108,8 +107,9 @@ def is_label_test(marks: Marks, guard: Guard) -> bool:
 
 
 def join_some(names: Sequence[str], limit: int = MAX_NAMES) -> str:
-    """Return the first few of the different names, and the number of the others."""
-    names = [name if len(name) <= MAX_NAME else f"{name[: MAX_NAME - 4]} ..." for name in dict.fromkeys(names)]
-    if len(names) > limit:
-        names = [*names[: limit - 1], f"{len(names) - limit + 1:,} more"]
-    return join_with_and(names)
+    """Return the first few of the different names, and the number of the others. Of long names, fewer are given."""
+    names = [shorten(name, MAX_NAME) for name in dict.fromkeys(names)]
+    count = len(names) if len(names) <= limit else limit - 1
+    while sum(map(len, names[:count])) > 1.5 * MAX_NAME:
+        count -= 1
+    return join_with_and([*names[:count], f"{len(names) - count:,} more"] if names[count:] else names)

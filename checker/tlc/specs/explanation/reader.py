@@ -10,7 +10,7 @@ from typing import NamedTuple
 from precede.checker.support.progress import counted, join_with_and
 from ...common.values import Function, Symbol, TlaParseError, Value, format_value, is_same, list_pairs, parse_value
 from ...traces.changes import format_index
-from ...traces.findings import LEFT_OUT, Finding
+from ...traces.findings import LEFT_OUT, MAX_NAME, Finding, shorten
 from ...traces.tla_trace import State
 from ..syntax_tree import Level
 from .sites import AccessPath, Kind, Site
@@ -107,7 +107,7 @@ class _Reader:
             case Kind.KEYS:
                 self._keys = value
             case Kind.ARGUMENT:
-                block.arguments.append(f"{site.text} = {format_value(value)}")
+                block.arguments.append(f"{site.text} = {shorten(format_value(value), MAX_NAME)}")
             case Kind.BINDING:
                 block.bindings.append(f"{site.text} = {format_value(value)}")
                 if part.variable and block.site.kind is Kind.FORMULA:

@@ -39,14 +39,14 @@ def build_reason(findings: Sequence[Finding], nearest: Sequence[Finding], origin
     `nearest` has the lines on the disjunct of an action property that comes nearest to the `last` step, if any.
     """
     false = [one for one in findings if one.depth or one.location or one.expression]
-    if nearest and len(false) > MAX_ALL_DISJUNCTS:
-        shown = abridge(nearest, 2 * MAX_REASON, "conjunct")
-        return [*shown, *origins.list_last_updates(shown)[:MAX_ASSIGNMENTS]]
-    shown = abridge(false, MAX_REASON)
-    setters = origins.list_setters(shown)
-    if all(one.step != last for one in false):  # that step made the formula false, so it changed a value without a step
+    is_choice = bool(nearest) and len(false) > MAX_ALL_DISJUNCTS
+    whole, limit, noun = (nearest, 2 * MAX_REASON, "conjunct") if is_choice else (false, MAX_REASON, "alternative")
+    shown = abridge(whole, limit, noun)
+    setters = origins.list_last_updates(shown) if is_choice else origins.list_setters(shown)
+    # The last step made the formula false. If no value names that step, it changed a value that names none.
+    if not is_choice and all(one.step != last for one in false):
         setters = origins.list_last_updates([one for one in shown if one.step is None], only_changes=True) + setters
-    return [*shown, *setters[:MAX_ASSIGNMENTS]]
+    return [*abridge(whole, limit, noun, beside=setters[:MAX_ASSIGNMENTS]), *setters[:MAX_ASSIGNMENTS]]
 
 
 def add_explanation(trace: TlaTrace, explanation: Explanation, steps: Steps) -> TlaTrace:

@@ -3,7 +3,8 @@
 That is the liveness goal (see `relevance`), such as the Q of `P ~> Q`. A specification has many false guards
 and few mistakes, so the lines are ordered by how likely they are to show the mistake:
 
-1. Reasons about fairness: `Serve(1)` stays enabled, but no fairness condition covers it.
+1. Reasons about fairness: `Serve(1)` stays enabled, but no fairness condition covers it. In the short form, the guards
+   of a blocked action that is nearer to the goal come before them.
 2. An assignment that never changed its variable, and the step that disabled an action for good.
 3. The false guards of the blocked actions, with their values. Where no action can change the state, those come
    first whose action got furthest.
@@ -22,24 +23,23 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from ...common.values import format_value, is_same, list_pairs
-from ...traces.findings import MAX_REASON, Finding, take_entries
+from ...traces.findings import MAX_REASON, Finding
 from ...traces.tla_trace import TlaTrace
-from .actions import UNSATISFIED, Action, Attempts, Failure, read_attempts
+from .actions import UNSATISFIED, Action, Attempts, Failure, Guard, read_attempts
 from .brief import MIN_ENTRY, Explanation, abridge, compose, take_first_entry
 from .dead_ends import describe_depth, sort_by_progress
 from .fairness import ONLY, Loop, name_state
-from .guards import is_label_test, iter_guard_findings, join_some
+from .guards import MAX_CASES, is_label_test, iter_guard_findings, join_some
 from .marks import Marks, indent
 from .origins import MAX_VARIABLES, Origins, list_shown_variables
 from .passes import Printed
 from .relevance import Relevance, is_fault
 
-MAX_AFTER_FAIRNESS = 8
-"""How many lines the false guards get after a reason about fairness."""
+UNTESTED = Finding(outcome="more fairness would exclude this run; whether the property then holds was not checked")
 MAX_BEFORE_ORIGINS = 18
 """How many lines of false guards come before the origins of their values, which the terminal should still show."""
 MAX_GUARDS = 24
-"""How many lines the false guards get in the reason for a deadlock."""
+"""How many lines the false guards get in a reason."""
 MAX_DETAILED_STATES = 30
 MAX_REPEATED_VALUE = 60
 """A value with more characters is shown only once."""
@@ -63,19 +63,19 @@ def describe_dead_end(
     why = _arrange([*formula, *idle, *disabling, *opening], indent(guards, depth), sources)
     if sum(not one.depth for one in guards) > MAX_GUARDS // 2:  # the cases of one guard must not hide another action
         shown = drop_repeated_values(list(iter_guard_findings(marks, failures, trace.states, enabled, max_cases=1)))
-    decisive, advice = take_first_entry(shown), []
+    decisive, end = take_first_entry(shown), None
     is_at_first_guards = not formula and not opening and not any(one.guard.rank for one in failures)
     if marks.is_translated(failures[0].guard.node):
         # Each process is at one label, so the guards of its other labels say nothing.
         decisive = shown = [one for one in shown if one.depth or one.location]
         opening = _describe_counters(trace, origins) + opening
     elif is_at_first_guards and (end := _describe_end(marks, failures, guards, origins)):
-        decisive, opening, advice = guards, [end], [Finding(outcome="if a run may end here, give --no-deadlock")]
+        decisive, opening = guards, [end]
         shown = [one for one in shown if one.location or f"`{one.expression}` = " not in end.outcome]
-    first = take_first_entry(shown)
-    shown = [*abridge(first, MAX_REASON), *abridge(shown[len(first) :], MAX_GUARDS - len(first[:MAX_REASON]), "guard")]
-    ending = advice or _merge(idle[:1], origins.summarize(decisive))[:MIN_ENTRY]
-    cause, effect = [*opening, *indent(shown, depth), *ending] or guards, abridge(formula, MAX_REASON // 2)
+    ending = [] if end else _merge(idle[:1], origins.summarize(decisive))
+    effect = abridge(formula, MAX_REASON // 2, beside=shown)
+    shown = abridge(indent(shown, depth), MAX_GUARDS, "guard", beside=[*effect, *opening, *ending])
+    cause = [*opening, *shown, *ending] or guards
     reason = cause + effect if failures[0].guard.outcome == UNSATISFIED else effect + cause
     return Explanation(reason, why, origins.find_last_setter(decisive))
 
@@ -106,7 +106,7 @@ def _describe_counters(trace: TlaTrace, origins: Origins) -> list[Finding]:
 
 def _merge(idle: Sequence[Finding], origins: Sequence[Finding]) -> list[Finding]:
     quoted = {(one.location, one.expression) for one in idle}
-    return [*idle, *(one for one in origins if (one.location, one.expression) not in quoted)]
+    return [*idle, *(one for one in origins if (one.location, one.expression) not in quoted)][:MIN_ENTRY]
 
 
 def _quote_fairness(reasons: Sequence[Finding]) -> list[Finding]:
@@ -171,30 +171,48 @@ class Lasso:
         incidental = self._list_incidental(has_other_reason=bool(disabling))
         suspects = [one for one in loop.neglected if one not in incidental]
         reasons = list(loop.iter_findings(self._rank, details, incidental))
-        # If a suspect can influence the goal, or its fairness is too weak, then guards and origins get fewer lines.
-        blames_fairness = any(self.relevance.distance(one) < math.inf or one not in loop.uncovered for one in suspects)
-        guards = self._describe_guards(blames_fairness)
-        if self.trace.stutters or blames_fairness:
+        # If a suspect can influence the goal, or its fairness is too weak, then origins get fewer lines.
+        has_suspect = any(self.relevance.distance(one) < math.inf or one not in loop.uncovered for one in suspects)
+        blocked = self._find_blocked(with_branches=True)
+        failures = self.relevance.sort_failures(list(blocked))
+        if not loop.enabled or self._has_mismatch:  # as in a deadlock
+            failures = sort_by_progress(marks, failures)
+        guards = self._describe_guards(failures, blocked, MAX_CASES)
+        if self.trace.stutters or has_suspect:
             waiting = [one for one in goal if list_shown_variables(marks, [one])][:1]  # its own update may be missing
             variables = origins.slice_variables([*waiting, *guards, *reasons, *goal])
         else:  # the steps of the loop keep the goal from coming true, so what they read matters more than other guards
             variables = [*dict.fromkeys(origins.slice_variables([*goal, *reasons]) + origins.slice_variables(guards))]
-        limit = MAX_VARIABLES // 2 if blames_fairness else MAX_VARIABLES
+        limit = MAX_VARIABLES // 2 if has_suspect else MAX_VARIABLES
         idle, sources = origins.explain(variables, [*goal, *reasons, *guards], limit)
         first = reasons + idle + disabling if suspects else idle + disabling + reasons
         why = drop_repeated_values([*opening, *_arrange(first, guards, [*sources, *loop.mention(incidental)])])
-        if blames_fairness:
-            return Explanation(compose(opening, take_first_entry(reasons), _quote_fairness(reasons)), why)
         action = take_first_entry([one for one in reasons if one.location or one.depth])
-        if self.trace.stutters and guards and (self._has_mismatch or not (loop.enabled or (loop.idle and action))):
+        is_dead_end = self._has_mismatch or not (loop.enabled or (loop.idle and action))
+        if self.trace.stutters and guards and is_dead_end and not has_suspect:
             attempts = loop.attempts[len(self.trace.actions)]
             return describe_dead_end(marks, self.trace, attempts, origins, {}, opening)._replace(why=why)
-        # What the steps of the loop do says more than the guard of an action that is not taken.
-        steps = [] if self._has_mismatch else [*disabling, *action[:MIN_ENTRY]]
-        cause = [*steps, *take_first_entry(guards)] or reasons[:1]
-        read = cause if list_shown_variables(marks, cause) else goal
-        sources, setter = _merge(idle[:1], origins.summarize(read)), origins.find_last_setter(read)
-        return Explanation(compose(opening, cause, sources), why, setter)
+        if has_suspect:
+            fairness, setter = [*take_first_entry(reasons)[:MAX_REASON], *_quote_fairness(reasons), UNTESTED], 0
+            nearest = min(map(self._measure_gap, suspects))
+            is_blocked_nearer = any(self._measure_gap(one.action, one.guard.rank) < nearest for one in failures)
+            before, after = ([], fairness) if is_blocked_nearer else (fairness, [])
+        else:  # what the steps of the loop do says more than the guard of an action that is not taken
+            before = [] if self._has_mismatch else [*disabling, *action[:MIN_ENTRY]]
+            before = before if before or guards else reasons[:1]
+            cause = [*before, *take_first_entry(guards)]
+            read = cause if list_shown_variables(marks, cause) else goal
+            after, setter = _merge(idle[:1], origins.summarize(read)), origins.find_last_setter(read)
+        shown = drop_repeated_values(self._describe_guards(self._select_helpful(failures), blocked, max_cases=1))
+        before = [*abridge(opening, MAX_REASON // 2, beside=[*before, *shown, *after]), *before]
+        return Explanation([*before, *abridge(shown, MAX_GUARDS, "guard", before + after), *after], why, setter)
+
+    def _measure_gap(self, action: Action, passed_guards: int = 0) -> tuple[float, ...]:
+        """Sort first the action that should have run. Among equals, one that got past a guard had its turn."""
+        return self.relevance.distance(action), self.relevance.ignores_witness(action), -passed_guards
+
+    def _may_help(self, action: Action) -> bool:
+        return self.relevance.distance(action) < math.inf and not is_fault(action)
 
     @property
     def _has_mismatch(self) -> bool:
@@ -218,10 +236,8 @@ class Lasso:
 
     def _find_awaited_action(self) -> Action | None:
         """Return the action nearest to the liveness goal among those that are never enabled on the loop."""
-        relevance = self.relevance
-        blocked = (failure.action for failure in relevance.sort_failures(list(self._find_blocked())))
-        helpful = (one for one in blocked if relevance.distance(one) < math.inf and not relevance.ignores_witness(one))
-        return next((one for one in helpful if not is_fault(one)), None)
+        blocked = (failure.action for failure in self.relevance.sort_failures(list(self._find_blocked())))
+        return next((one for one in blocked if self._may_help(one) and not self.relevance.ignores_witness(one)), None)
 
     def _find_blocked(self, with_branches: bool = False) -> dict[Failure, int]:
         """Return the guards that keep an action from ever leaving the loop; `with_branches`, also a branch of one.
@@ -243,15 +259,9 @@ class Lasso:
         blocked: dict[Failure, int] = {}
         for by_state in tries.values():
             index, failures = max(by_state.items(), key=lambda item: max(one.guard.rank for one in item[1]))
-            blocked |= dict.fromkeys(failures, index)
-        if not enabled:
-            return blocked
-        # Labels and constants only say which actions are meant for this process, here.
-        return {
-            one: index
-            for one, index in blocked.items()
-            if not is_label_test(marks, one.guard) and not marks.is_fixed(one.guard.node, one.guard.scope)
-        }
+            if not enabled or not all(_selects_process(marks, one.guard) for one in failures):
+                blocked |= dict.fromkeys(failures, index)
+        return blocked
 
     def _is_in_idle_branch(self, failure: Failure) -> bool:
         """Return whether the branch of a false guard is enabled for other values, for which it changes nothing."""
@@ -260,25 +270,30 @@ class Lasso:
         conjuncts = [one.conjunct for one in assignments if not one.is_kept]
         return bool(conjuncts) and all(map(failure.guard.shares_branch, conjuncts))
 
-    def _describe_guards(self, blames_fairness: bool) -> list[Finding]:
-        """Return the lines on the false guards. They are few if the explanation already `blames_fairness`."""
-        loop, blocked = self.loop, self._find_blocked(with_branches=not blames_fairness)
-        failures = self.relevance.sort_failures(list(blocked))
-        if not loop.enabled or self._has_mismatch:  # as in a deadlock
-            failures = sort_by_progress(self.marks, failures)
-        if blames_fairness:  # an action's first guard, of rank 0, is then shown only if the run has never passed it
-            names = {action.name.partition("(")[0] for action in self.trace.actions}
-            passed = {action.definition for action in loop.enabled}
-            passed |= {one.label.definition for one, _ in failures if one.rank or one.label.definition.name in names}
-            failures = [one for one in failures if one.guard.rank or one.guard.label.definition not in passed]
+    def _select_helpful(self, failures: list[Failure]) -> list[Failure]:
+        """Return every alternative of the first action, and then the guards of the others that may lead to the goal."""
+        own = sorted((one for one in failures if one.action == failures[0].action), key=lambda one: one.guard.node.span)
+        others = [one for one in failures if one.action != failures[0].action and self._may_help(one.action)]
+        # First guards say least, and must not crowd out the values of several alternatives.
+        return own + [one for one in others if one.guard.rank or own[0].guard == own[-1].guard]
+
+    def _describe_guards(self, failures: list[Failure], blocked: dict[Failure, int], max_cases: int) -> list[Finding]:
+        """Return the lines on the false guards, each in the state whose index `blocked` has."""
+        loop = self.loop
         findings: list[Finding] = []
         for index in dict.fromkeys(blocked[one] for one in failures):
             here = [one for one in failures if blocked[one] == index]
-            guards = list(iter_guard_findings(self.marks, here, self.trace.states[: index + 1], loop.idle))
+            guards = list(iter_guard_findings(self.marks, here, self.trace.states[: index + 1], loop.idle, max_cases))
             if self.trace.stutters and not loop.enabled and not loop.idle:
                 return guards
             findings += [Finding(outcome=f"what blocks other steps {name_state(index)}:"), *indent(guards)]
-        return list(take_entries(findings, MAX_AFTER_FAIRNESS + 1)) if blames_fairness else findings
+        return findings
+
+
+def _selects_process(marks: Marks, guard: Guard) -> bool:
+    """Return whether a guard tests only a label or constants, which say which actions are meant for a process."""
+    has_fixed_cases = not any(one.level for node in guard.path for one in node.sets)
+    return is_label_test(marks, guard) or (has_fixed_cases and marks.is_fixed(guard.node, guard.scope))
 
 
 def _describe_disabling_step(marks: Marks, trace: TlaTrace, awaited: Action, earlier: Printed) -> list[Finding]:

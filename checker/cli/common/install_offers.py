@@ -1,10 +1,11 @@
-"""Offers the user of a terminal to install Java when a command lacks it."""
+"""Offers the user of a terminal to install what a command lacks: Java, or the CommunityModules of TLA+."""
 
 from __future__ import annotations
 
 import os
 import sys
 import threading
+from collections.abc import Callable
 from typing import NoReturn
 
 from precede.checker.support.errors import Interrupted
@@ -20,13 +21,25 @@ def offer_java(problem: str) -> bool:
     from precede.checker.support.java_install import describe_installation, install_java
 
     java_installers.remove(offer_java)
+    return _offer(problem, describe_installation(), install_java)
+
+
+def offer_tlc(problem: str) -> bool:
+    """Like `offer_java`, for the downloads of `precede tlc --install`."""
+    from precede.checker.support.tlc_download import install_tlc
+
+    what = "a current TLC and the CommunityModules from github.com/tlaplus, and use them from now on"
+    return _can_ask() and _offer(problem, what, lambda progress: install_tlc(progress.update))
+
+
+def _offer(problem: str, what: str, install: Callable[[ProgressLine], object]) -> bool:
     with on_interrupt(_raise_interrupted), suspend_deadlines(), ProgressLine() as progress:
         progress.log(problem)
-        question = wrap_for_terminal(f"Install {describe_installation()}? [y/N]", sys.stderr)
+        question = wrap_for_terminal(f"Install {what}? [y/N]", sys.stderr)
         print(question, end=" ", file=sys.stderr, flush=True)
         if sys.stdin.readline().strip().lower() not in ("y", "yes"):
             return False
-        install_java(progress)
+        install(progress)
     return True
 
 
