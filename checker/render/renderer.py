@@ -10,7 +10,7 @@ import textwrap
 from collections.abc import Iterable
 
 from precede.checker.core.trace.data import Trace
-from precede.checker.core.trace.text import describe_loop, heading_lines, violation_heading
+from precede.checker.core.trace.text import describe_loop, heading_lines, mark_readings, violation_heading
 from precede.checker.support.errors import UsageError
 from . import marks
 from .elements import Arrow, Bar, StepMark
@@ -65,7 +65,7 @@ def draw_diagram(trace: Trace, heading: bool = True) -> str:
         )
     trace = trace.without_waits_of_failure()
     layout = fit_layout(trace)
-    head, top = _draw_heading(trace, layout.width) if heading else ([], 0.0)
+    head, top = _draw_heading(trace, layout.width, heading)
     legend, legend_height = draw_legend(trace, layout)
     height = top + layout.bottom + legend_height + MARGIN
     svg = element(
@@ -86,11 +86,17 @@ def draw_diagram(trace: Trace, heading: bool = True) -> str:
     return svg + "\n"
 
 
-def _draw_heading(trace: Trace, width: float) -> tuple[list[str], float]:
-    """Return the heading's elements, wrapped to the width of the picture, and their height."""
-    lines = heading_lines(trace)
-    bold_sizes = {0: 17}  # the font sizes of the bold lines, by index: the title, and the violation
-    if trace.violation:
+def _draw_heading(trace: Trace, width: float, is_whole: bool) -> tuple[list[str], float]:
+    """Return the heading's elements, wrapped to the width of the picture, and their height.
+
+    A chosen reading is always named, or the picture would pass for a refutation of the algorithm.
+    """
+    lines, mark = heading_lines(trace, default_readings=False) if is_whole else [], mark_readings(trace)
+    bold_sizes = {0: 17}  # the font sizes of the bold lines, by index: the title, the readings, and the violation
+    if mark:
+        lines[1:2] = [mark]
+        bold_sizes[lines.index(mark)] = 14
+    if trace.violation and is_whole:
         bold_sizes.setdefault(lines.index(violation_heading(trace)), 14)
     elements: list[str] = []
     y = 14.0
@@ -103,7 +109,7 @@ def _draw_heading(trace: Trace, width: float) -> tuple[list[str], float]:
         for part in textwrap.wrap(content, int((width - 2 * MARGIN) / char_width)) or [""]:
             y += HEADING_LINE_HEIGHT + (3 if is_bold else 0)
             elements.append(text(MARGIN, y, part, font_size=size, fill=fill, font_weight=weight))
-    return elements, round(y + 14)
+    return elements, round(y + 14) if lines else 0
 
 
 def _draw_body(trace: Trace, layout: Layout) -> list[str]:

@@ -291,3 +291,9 @@ def test_an_answer_that_fails_only_beyond_the_bounds_is_not_solved(without_repor
     saturating = "        state.delivered[packet.sender] = min(6, state.delivered[packet.sender] + 1)\n"
     answer = submit("fifo", edit("fifo", SOLUTIONS["fifo"]).replace(FIFO_COUNT, saturating))
     assert answer.verdict == "Violated" and "--search directed" in answer.outputs[0].command
+
+
+@pytest.mark.slow
+def test_one_pass_for_each_process_does_not_empty_the_buffer(without_reports):
+    source = (Path(__file__).parents[1] / "cases/pages/e4_wrong_per_sender.py").read_text("utf-8")
+    assert submit("holdback", source).verdict == "Violated"

@@ -6,6 +6,8 @@ A fact (m, d) says that message m must still reach process d.
 from __future__ import annotations
 
 import random
+import re
+from dataclasses import replace
 
 import pytest
 
@@ -94,6 +96,31 @@ def test_the_copies_and_the_log_of_ks_section_4_4():
     assert (dests(seen.stored["Mb"], "Ma"), dests(seen.stored["Mb"], "Mb")) == ({2, 6}, {3, 4, 7, 8, 11})
 
 
+def test_the_receipt_of_ks_section_4_4_has_the_entries_of_the_paper():
+    example = EXAMPLES["ks-section-4-4-receipt"]
+    run, numbers = example.start(), (7, 9, 10, 12, 14, 20, 21)
+
+    def entries_of_i(log):
+        return {numbers[number - 1]: dests for (sender, number), dests in log if sender == 1}
+
+    (copy,) = [run.apply(event) for event in example.schedule[:-1]][-1].transmitted
+    carried, log = entries_of_i(copy.packet.control), entries_of_i(run.locals[4].state.LOG)
+    assert (sorted(carried), sorted(log)) == ([7, 9, 12, 20], [9, 10, 14, 20, 21])
+    assert (carried[9], log[9], carried[20], log[20]) == ({7, 11}, {2, 7, 13}, {15, 16}, {3})
+    run.apply(example.schedule[-1])
+    assert entries_of_i(run.locals[4].state.LOG) == {9: {7}, 21: set()}
+
+
+def test_in_gk_figure_2_m3_depends_on_nothing_and_would_otherwise_wait():
+    example = EXAMPLES["gk-figure-2-semantic"]
+    assert not example.depends and example.intro.startswith("No send depends")
+    assert replace(example, depends={"M3": 1}, steps=example.steps[:4]).record().steps[3].waiting
+
+
+def test_an_entry_is_called_by_the_name_of_its_message():
+    assert not any(re.search(r"\(\d+,\d+\)", example.intro) for example in EXAMPLES.values())
+
+
 @pytest.mark.parametrize(
     ("kind", "waits_for"),
     [
@@ -169,3 +196,17 @@ def test_a_page_plays_its_run_and_links_each_statement_to_its_step(browser, page
     assert (pages / script).read_text("utf-8") == example.scenario.text
     monkeypatch.chdir(pages)
     assert run_command(text(browser, ".lesson-card code").split()[1:]) == (12 if name == "ks-figure-1" else 0)
+
+
+@pytest.mark.external
+def test_the_pages_say_what_becomes_of_an_entry(browser, pages):
+    for name, step, selector, said in [
+        ("ks-section-4-4", 3, ".removals", "Ma → 2, 3, 4, 6, 8 in LOG loses 3, 4 and 8 by SND(3)"),
+        ("ks-section-4-4", 3, ".removals", "because it names no destination, and the newer Mb implies it."),
+        ("ks-section-4-4", 3, ".carried", "nothing of 1, 2, 3, 4, 5, 6, 7, 8, 10, 11"),
+        ("ks-section-4-4-receipt", 13, ".removals", "The newer M21 implies the empty entry."),
+        ("jang-type-2", 2, ".removals", "The new entry m1 → 3 loses 3 by R4"),
+        ("gk-figure-2-semantic", 4, ".carried", "SC"),
+    ]:
+        browser.get(f"{(pages / name).as_uri()}.html#step={step}")
+        assert said in text(browser, selector) and "MCV" not in text(browser, selector)

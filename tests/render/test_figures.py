@@ -62,7 +62,15 @@ def test_without_a_heading_only_the_heading_is_missing(tmp_path):
     assert run(["trace", "draw", str(FILE), "--no-heading", "-o", str(tmp_path / "x.tikz")]) == 0
     assert "violates" not in (tmp_path / "x.tikz").read_text() and "process 3" in (tmp_path / "x.tikz").read_text()
     whole, bare = ([caption.text for caption in captions(TRACE, heading)] for heading in (True, False))
-    assert whole[-len(bare) :] == bare and any(text.startswith("violates") for text in whole)
+    assert [whole[1], *whole[1 - len(bare) :]] == bare and any(text.startswith("violates") for text in whole)
+
+
+@pytest.mark.parametrize("heading", [True, False])
+def test_a_picture_names_exactly_the_readings_that_are_not_the_default(heading):
+    trace = read_trace(FOLDER / "GK-3a.json")
+    for letter, marks in (("a", ["not the default reading: GK-3a"]), ("b", [])):
+        shown = captions(replace(trace, readings=trace.readings | {"GK-3": letter}), heading)
+        assert [caption.text for caption in shown if "reading" in caption.text] == marks
 
 
 def test_the_shapes_have_every_text_and_every_line_of_the_svg():

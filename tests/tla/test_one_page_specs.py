@@ -13,6 +13,7 @@ import pytest
 from precede import check
 from precede.checker.cli import run
 from precede.checker.support.java import find_jar
+from precede.checker.tlc.common.values import parse_state
 from precede.checker.tlc.specs import spec_runner
 from precede.models import Packet, Signal, Step
 from tests.common.support.one_page import CLASS_NAMES, ROOT, first_command, plant
@@ -123,4 +124,9 @@ def test_a_second_delivery_is_reported(name, copied, capsys):
 def test_plain_tlc_answers_as_the_readme_says(name, kind, answer, copied):
     config = shutil.copy(ROOT / "tla" / "one_page" / f"{copied.stem}-{kind}.cfg", ".")
     command = ["java", "-XX:TieredStopAtLevel=1", "-cp", find_jar(), "tlc2.TLC", "-config", config, copied]
-    assert answer in subprocess.run(command, capture_output=True, text=True, timeout=300).stdout
+    output = subprocess.run(command, capture_output=True, text=True, timeout=300).stdout
+    assert answer in output
+    if kind == "waits":
+        last_state = re.split(r"State \d+: .*", output)[-1].partition("\n\n")[0]
+        one, other = parse_state(last_state)["network"]
+        assert one["to"] == other["to"] and one["msg"]["sender"] != other["msg"]["sender"]

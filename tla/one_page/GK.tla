@@ -86,13 +86,8 @@ Emission(i, M, p) ==
         /\ events' = [events EXCEPT ![i] = Append(@, M)]
         /\ UNCHANGED DELIV
 
-(* The paper's FIFO channels (Section 2).  It is not enough that packets   *)
-(* arrive in order: they must be delivered in that order too.              *)
-FirstInChannel(packet) ==
-    \A other \in network :
-        other.from = packet.from /\ other.to = packet.to
-            => packet.msg.number <= other.msg.number
-
+(* FirstInChannel gives the paper's FIFO channels (Section 2).  It is not  *)
+(* enough that packets arrive in order: they must be delivered in it too.  *)
 (* Reception of (M, SP, SC) at P_j from P_i. *)
 Reception(packet) ==
     LET j  == packet.to
@@ -129,7 +124,7 @@ Spec == Init /\ [][Next]_vars /\ WF_vars(Receive)
 
 THEOREM Spec => [](TypeOK /\ CausalOrder) /\ Delivery
 
-(* False, as GK-waits.cfg shows: a message may have to wait for another. *)
+(* False, as GK-waits.cfg shows: a message may wait for another sender. *)
 NoMessageWaits ==
     \A packet \in network : FirstInChannel(packet) => ENABLED Reception(packet)
 ===============================================================================

@@ -95,6 +95,7 @@ Spec == Init /\ [][Next]_vars /\ WF_vars(Receive)
 
 THEOREM Spec => [](TypeOK /\ CausalOrder) /\ Delivery
 
-(* False, as Jang-waits.cfg shows: a message may have to wait for another. *)
-NoMessageWaits == \A packet \in network : ENABLED RECEIVE(packet)
+(* False, as Jang-waits.cfg shows: a message may wait for another sender. *)
+NoMessageWaits ==
+    \A packet \in network : FirstInChannel(packet) => ENABLED RECEIVE(packet)
 ===============================================================================

@@ -131,6 +131,7 @@ Minimality ==
 
 THEOREM Spec => [](TypeOK /\ CausalOrder /\ Minimality) /\ Delivery
 
-(* False, as KS-waits.cfg shows: a message may have to wait for another. *)
-NoMessageWaits == \A packet \in network : ENABLED RCV(packet)
+(* False, as KS-waits.cfg shows: a message may wait for another sender. *)
+NoMessageWaits ==
+    \A packet \in network : FirstInChannel(packet) => ENABLED RCV(packet)
 ===============================================================================

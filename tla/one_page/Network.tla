@@ -81,6 +81,12 @@ Consume(packet) ==
     /\ network' = network \ {packet}
     /\ UNCHANGED <<before, delivered>>
 
+(* No older message of its sender is on the way to the packet's receiver. *)
+FirstInChannel(packet) ==
+    \A other \in network :
+        other.msg.sender = packet.msg.sender /\ other.to = packet.to
+            => packet.msg.number <= other.msg.number
+
 (* All is sent and received.  To stop earlier is a deadlock: an algorithm  *)
 (* that cannot send would otherwise satisfy both properties.               *)
 Quiescent == Cardinality(Sent) = MaxSends /\ network = {}

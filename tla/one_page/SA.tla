@@ -127,7 +127,9 @@ Spec == Init /\ [][Next]_vars /\ WF_vars(Receive)
 
 THEOREM Spec => [](TypeOK /\ CausalOrder) /\ Delivery
 
-(* False, as SA-waits.cfg shows: a message may have to wait for another. *)
+(* False, as SA-waits.cfg shows: a message may wait for another sender. *)
 NoMessageWaits ==
-    \A packet \in network : packet.type = "user" => ENABLED ReceiveUser(packet)
+    \A packet \in network :
+        LET channel == {p \in network : p.from = packet.from /\ p.to = packet.to}
+        IN  packet.type = "user" /\ channel = {packet} => ENABLED ReceiveUser(packet)
 ===============================================================================

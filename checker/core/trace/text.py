@@ -90,6 +90,16 @@ def heading_lines(trace: Trace, default_readings: bool = True, violation: bool =
     return lines
 
 
+def mark_readings(trace: Trace) -> str:
+    """Return the line with which a picture names the readings that are not the defaults; "" if there is none.
+
+    The defaults of a user's model are not in the trace, so all its readings are named.
+    """
+    model = CATALOG.get(trace.model.partition("@")[0])
+    chosen = printable(readings_suffix(trace.readings, model).removeprefix(", "))
+    return chosen.replace("readings", "not the default reading:", 1) if model else chosen
+
+
 def violation_heading(trace: Trace) -> str:
     """Format the line of a heading that says what a counterexample violates."""
     violation = trace.violation

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from precede.checker.core.trace.data import Trace, TraceStep
 from precede.checker.core.trace.lifetimes import PacketLifetime, packet_lifetimes
+from precede.checker.core.trace.text import mark_readings
 from precede.checker.core.trace.values import printable
 from precede.checker.render.style import role_of
 
@@ -12,11 +13,12 @@ _COLOURS = {"plain": "#556371", "offender": "#c2410c", "earlier": "#0369a1", "si
 
 def to_dot(trace: Trace) -> str:
     """Return the trace as the contents of a DOT file."""
+    title = "; ".join(filter(None, [trace.title or trace.model, mark_readings(trace)]))
     lines = [
         "digraph run {",
         "  rankdir=LR;",
         '  node [shape=box, fontname="Helvetica", fontsize=10];',
-        f"  label={quote(trace.title or trace.model)};",
+        f"  label={quote(title)};",
     ]
     for p in range(1, trace.bounds.processes + 1):
         lines += _process_row(trace, p)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import json
+import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from precede.checker.audit.execution_audit import AuditOutcome
@@ -65,7 +66,7 @@ def _render_picture(audited: AuditOutcome) -> str:
         return ""
     source = base64.b64encode(draw_diagram(trace, heading=False).encode()).decode()
     image = f'<img alt="The violation as a diagram" src="data:image/svg+xml;base64,{source}">'
-    return f'<div class="audit-picture" tabindex="0">{image}</div>'
+    return f'<div class="audit-picture">{image}</div>'
 
 
 def _render_execution(
@@ -132,5 +133,6 @@ def _render_paragraphs(lines: Iterable[str]) -> str:
     paragraphs = []
     for line in lines:
         attribute = " class=audit-detail" if line.startswith(" ") else ""
-        paragraphs.append(f"<p{attribute}>{escape_html(line)}</p>")
+        text = re.sub("`([^`]+)`", r"<code>\1</code>", escape_html(line))
+        paragraphs.append(f"<p{attribute}>{text}</p>")
     return "".join(paragraphs)

@@ -13,7 +13,7 @@ from typing import Any
 
 from precede.checker.core.causal_past import MessageId
 from precede.checker.core.identity import freeze_snapshot
-from precede.checker.core.result import Counterexample, InternalEvent, ReceiveEvent, SendEvent
+from precede.checker.core.result import Counterexample
 from precede.checker.core.semantics import Run, StepTaken, Transit
 from precede.checker.core.semantics.event_text import clarify_quiescence, format_message_id
 from precede.checker.core.semantics.local_steps import LocalState
@@ -129,7 +129,7 @@ class Recorder:
             if self.calls.program:
                 statements = self._record_exchanges(step, before)
             else:
-                statements = self._record_statements(self._executed_statements(step, before))
+                statements = self._record_statements(self.calls.ran_in_step(step, before))
             self._moves[key] = self.pool.add_move(recorded, packet, statements, after, cut)
         return self._moves[key]
 
@@ -174,23 +174,6 @@ class Recorder:
             ("answers", [exchange.answer for exchange in exchanges]),
         ]
         return [self.pool.intern([label, None, texts]) for label, texts in lines if texts]
-
-    def _executed_statements(self, step: StepTaken, before: Mapping[int, LocalState]) -> tuple[ExecutedLabel, ...]:
-        """Return the statements that a step executed. For a send, add those of any receipt in the same step."""
-        event = step.event
-        if isinstance(event, SendEvent):
-            local = before[event.process]
-            # The model numbers its messages from 1 again after a restart; `earlier` counts those before it.
-            number = local.sent + 1 - local.earlier
-            message = self.calls.build_message(event.process, number, event.dests, local.earlier)
-            statements = self.calls.ran_in_send(local.state, message)
-            for transit in step.transmitted:
-                if transit.number in step.met:
-                    statements += self.calls.ran_in_receive(before[transit.packet.to].state, transit.packet)
-            return statements
-        if isinstance(event, ReceiveEvent) and step.taken is not None:
-            return self.calls.ran_in_receive(before[event.process].state, step.taken.packet)
-        return self.calls.ran_in_internal(before[event.process].state) if isinstance(event, InternalEvent) else ()
 
 
 def _list_dependencies(step: StepTaken, recorded: TraceStep) -> list[str] | None:

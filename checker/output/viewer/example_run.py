@@ -1,6 +1,7 @@
 """Choose one run of a model whose check holds, so that it can be watched. In it a message waits, if one can.
 
 A depth-first search in seeded random order looks for the wait, and random steps complete the run. It has no faults.
+Random changes to its end are kept if the run then executes at least as many of the labelled steps.
 """
 
 from __future__ import annotations
@@ -16,12 +17,13 @@ from precede.checker.core.scenario import Scenario
 from precede.checker.core.semantics import Run, StepTaken
 from precede.checker.core.trace import Trace, record_trace
 from .document import Document, build_document
-from .statements import TracedCalls
+from .statements import ExecutedLabel, TracedCalls
 
 SEED = 1
 SEARCH_STEPS = (60,) * 20 + (3000,)
 """The limit of each search. Short ones come first, since a depth-first search stays near its first choices."""
 MAX_RUN_STEPS = 300
+MAX_VARIED_STEPS = 1500
 BRANCH_STATES = 50
 WAITS = "In this run a message has to wait."
 NONE_WAITS = "In none of its runs without faults does a message wait at a destination, or before it first leaves."
@@ -43,21 +45,39 @@ def build_example_document(model: LoadedModel, bounds: Bounds, scenario: Scenari
 
 def choose_example(model: LoadedModel, bounds: Bounds, scenario: Scenario | None = None) -> Example:
     """Return the same run for the same arguments. Raises PrecedeError if the model fails."""
-    run, random = Run(TracedCalls(model, bounds), bounds, scenario), Random(SEED)
+    calls = TracedCalls(model, bounds)
+    run, random = Run(calls, bounds, scenario), Random(SEED)
     for limit in SEARCH_STEPS:
         schedule, remark = _search_wait(run, random, limit)
         if remark != NONE_FOUND:
             break
-    for event in schedule:
-        run.take(event)
-    seen = {run.global_state()}
-    while len(schedule) < MAX_RUN_STEPS and (run.moves() or run.enabled_sends()):
-        successor = next(_list_successors(run, random, seen), None)
-        if successor is None:
+    best, schedule = _complete(calls, run, schedule, random)
+    _, labels, _ = best
+    for _ in range(MAX_VARIED_STEPS // len(schedule) if labels else 0):
+        score, varied = _complete(calls, run, schedule[: random.randrange(len(schedule))], random)
+        if score >= best:
+            best, schedule = score, varied
+    return Example(record_trace(calls, bounds, schedule, scenario=scenario), WAITS if best[0] else remark)
+
+
+def _complete(calls: TracedCalls, run: Run, start: Schedule, random: Random) -> tuple[tuple[bool, int, int], Schedule]:
+    """Go on at random after these steps. Return the run after its score: whether a message waits in it, how many
+    labelled steps it executes, and how many of them have an effect."""
+    seen, events, executed, waits = {run.global_state()}, list[Event](), set[ExecutedLabel](), False
+    while len(events) < MAX_RUN_STEPS and (run.moves() or run.enabled_sends()):
+        before = run.locals
+        if len(events) < len(start):
+            run = run.branch()
+            step = run.take(start[len(events)])
+        elif successor := next(_list_successors(run, random, seen), None):
+            run, step = successor
+        else:
             break
-        run, step = successor
-        schedule += (step.event,)
-    return Example(record_trace(run.calls, bounds, schedule, scenario=scenario), remark)
+        events.append(step.event)
+        executed.update(calls.ran_in_step(step, before))
+        waits |= _has_wait(run, step)
+    effective = {one.label for one in executed if one.changed}
+    return (waits, len({one.label for one in executed}), len(effective)), tuple(events)
 
 
 def _search_wait(start: Run, random: Random, limit: int) -> tuple[Schedule, str]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import cache
 from importlib.resources import files
 from pathlib import Path
@@ -18,8 +18,11 @@ from precede.checker.analyses.step_removal import find_labelled_steps
 from precede.checker.core.identity import freeze_snapshot
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.protocols import is_crash_notice
+from precede.checker.core.result import InternalEvent, ReceiveEvent, SendEvent
+from precede.checker.core.semantics import StepTaken
+from precede.checker.core.semantics.local_steps import LocalState
 from precede.checker.imports.records import find_home
-from precede.models import Message, Model, Packet, Signal, State
+from precede.models import Model, Packet, Signal, State
 from precede.models.catalog import CATALOG
 
 _STATEMENT = re.compile(r"^  ([A-Za-z]+\(?\d+[a-z]?\)?) +(.*(?:\n {5,}.*)*)", re.MULTILINE)
@@ -87,19 +90,31 @@ class TracedCalls(ModelCalls):
         self._marks_by_call: dict[Call, bytes] = {}
         self._labels_by_marks: dict[bytes, tuple[ExecutedLabel, ...]] = {}
 
-    def ran_in_send(self, state: State, message: Message) -> tuple[ExecutedLabel, ...]:
-        """Return the statements that ran when this message was sent in this state."""
-        return self._executed("send", state, message)
+    def ran_in_step(self, step: StepTaken, before: Mapping[int, LocalState]) -> tuple[ExecutedLabel, ...]:
+        """Return the statements that a step executed. For a send, add those of any receipt in the same step."""
+        event = step.event
+        if isinstance(event, SendEvent):
+            local = before[event.process]
+            # The model numbers its messages from 1 again after a restart; `earlier` counts those before it.
+            number = local.sent + 1 - local.earlier
+            message = self.build_message(event.process, number, event.dests, local.earlier)
+            statements = self._executed("send", local.state, message)
+            for transit in step.transmitted:
+                if transit.number in step.met:
+                    statements += self.ran_in_receive(before[transit.packet.to].state, transit.packet)
+            return statements
+        if isinstance(event, ReceiveEvent) and step.taken is not None:
+            return self.ran_in_receive(before[event.process].state, step.taken.packet)
+        if isinstance(event, InternalEvent):
+            state = before[event.process].state
+            return self._executed("internal", state) + self._executed("optional", state)
+        return ()
 
     def ran_in_receive(self, state: State, packet: Packet | Signal) -> tuple[ExecutedLabel, ...]:
         """Return the statements that ran when this packet was offered in this state."""
         if is_crash_notice(packet):
             return self._executed("peer_crashed", state, packet.sender)
         return self._executed("receive" if isinstance(packet, Packet) else "signal", state, packet)
-
-    def ran_in_internal(self, state: State) -> tuple[ExecutedLabel, ...]:
-        """Return the statements that ran when the internal steps of this state were computed."""
-        return self._executed("internal", state) + self._executed("optional", state)
 
     def _call(self, method: str, validate: Callable[..., Any], *arguments: Any) -> Any:
         if self.program:  # an external program has its own cache

@@ -84,7 +84,8 @@ def _check_exercise(terminal: Terminal, exercise: Exercise, model: str) -> Answe
             summary = warnings[0].partition(": ")[0]
             return Answer("open", "Not solved", [output], f"The properties hold, but with a warning: {summary}.")
         passed.append(output)
-    for bound in (MORE_SENDS, MORE_PROCESSES):  # unlike other models, an answer must run with any number of processes
+    # Unlike other models, an answer must run with any number of processes. It is small, and can afford more runs.
+    for bound in (MORE_SENDS._replace(runs=3 * MORE_SENDS.runs), MORE_PROCESSES):
         output = terminal.run(["check", model, *exercise.proof, *bound.arguments, "--open"])
         if output.code != INCOMPLETE or output.result.get("runs") != bound.runs:
             return _describe_output(output)

@@ -15,6 +15,7 @@ def test_each_violation_has_its_run_and_markup_stays_text(browser, tmp_path):
     assert run(["audit", str(log), "--html", str(tmp_path / "page.html")]) == 12
     browser.get((tmp_path / "page.html").as_uri())
     assert text(browser, ".audit h1").startswith("violated: m3 was delivered at </script><img src=x> before m1")
+    assert "`" not in text(browser, ".audit")
     _, link = find(browser, ".audit a")
     link.click()
     WebDriverWait(browser, 60).until(lambda _: browser.title.startswith("invoice was delivered"))
@@ -23,7 +24,7 @@ def test_each_violation_has_its_run_and_markup_stays_text(browser, tmp_path):
     assert picture.get_attribute("naturalWidth") != "0" and picture.rect["y"] < 200  # on the first screen
     assert picture.get_attribute("src").startswith("data:image/svg+xml") and console_messages(browser) == []
     with phone_screen(browser):
-        assert picture.rect["width"] >= 600 and not overflows(browser, "html")
+        assert picture.rect["width"] < 400 and not overflows(browser, "html")
     for theme in ("light", "dark"):
         browser.execute_script("document.documentElement.dataset.theme = arguments[0]", theme)
         assert ("invert" in picture.value_of_css_property("filter")) == (theme == "dark")

@@ -56,13 +56,19 @@ def test_the_runs_do_what_the_lessons_say(browser, course):
         (7, 5, "[aria-label=Ann] .meaning", "Notes: question must still reach Carol. Last"),
         (8, 4, "[aria-label=Bob] .meaning", "Notes: fix must still reach Carol. Last"),
         (9, 2, "[aria-label=Bob] .meaning", "Notes: plan must still reach Carol. Last"),
+        (9, 2, ".removals", "The new entry plan → Bob, Carol loses Bob by R4, because it is just delivered there."),
+        (9, 7, ".moral", "Already delivered and already replaced"),
         (9, 3, ".removals", "by S2 strike, because comment stands for it at Carol."),
         (9, 5, ".removals", "because its delivery at Bob is known and because comment stands for it at Carol."),
+        (10, 0, ".intro", "false causality"),
+        (10, 0, ".intro", "FIFO channels"),
+        (10, 6, ".removals", "CONC[Ann][Carol] = 1 has moved to PREV, and is set to 0 by E5."),
         (10, 4, ".narration", "Bob sends hello to Carol; it depends on no other message."),
         (10, 6, ".reason", "laugh waits at Carol, although no message on which it depends is missing there."),
-        (11, 5, ".removals", "M[Ann][Carol] = 1 is set to 0 by x2 reset, because the extra message stands for it"),
-        (11, 6, ".sent-card", "2 units"),
+        (11, 7, ".removals", "M[Ann][Carol] = 1 is set to 0 by x2 reset, because the extra message stands for it"),
+        (11, 8, ".sent-card", "2 units"),
         (11, 8, ".reason", "fix waits at Carol, although causal order would allow its delivery."),
+        (11, 8, ".reason", "delivery. An earlier control message, extra from Bob, has not arrived yet."),
     ]:
         browser.get(f"{course}/lesson-{number}.html#step={step}&answer=0")
         assert said in text(browser, selector)

@@ -71,7 +71,8 @@ def test_the_redundant_entry_is_marked_and_a_removed_one_says_why(opened, ks):
     opened(ks, fragment="#step=2")
     click(browser, ".state .gone button")
     assert browser.switch_to.active_element.text == (
-        "1.1 → 2, 3 leaves LOG by SND(3) and SND(5), because 1.2 stands for it at 2 and 3."
+        "1.1 → 2, 3 leaves LOG by SND(3) and SND(5), because 1.2 stands for it at 2 and 3. "
+        "The newer 1.2 implies the empty entry."
     )
     click_button(browser, "SND(3)")
     assert text(browser, ".line[aria-current] code").endswith("# SND(3)")
@@ -92,8 +93,15 @@ def test_a_removal_that_is_not_explained_says_so(opened, monkeypatch):
     document = build_document(trace, ahead=0, with_source=False)
     assert sorted(document["removals"]) == steps
     assert "only the later steps" in text(opened(document, fragment=f"#step={steps[0]}"), ".removals-card")
-    assert text(opened(document, fragment=f"#step={steps[-1]}"), ".removals li").endswith("The page knows no reason.")
+    assert text(opened(document, fragment=f"#step={steps[-1]}"), ".removals li").endswith(("by E5.", "by R7."))
     assert text(opened(document, fragment="#step=1"), ".removals-card") == ""
+
+
+@pytest.mark.external
+def test_a_message_that_waits_is_not_also_in_transit(opened):
+    browser = opened(check("sa", sends=3, reading="SA-6c", set={"K": 2}).trace)
+    waiting, verb, *_ = text(browser, ".reason").split()
+    assert verb == "waits" and not any(waiting in line for line in texts(browser, ".story li") if "in transit" in line)
 
 
 def test_a_removal_outside_the_recorded_run_says_so(opened, ks):

@@ -27,6 +27,11 @@ def test_an_example_is_repeatable_has_a_wait_and_delivers_everything(name):
     assert choose_example(model, bounds).trace.schedule == trace.schedule
 
 
+def test_the_example_of_sa_sends_and_receives_an_extra_message():
+    trace, remark = choose_example(load_model("sa", settings=["K=3"]), Bounds(3, 4))
+    assert remark == WAITS and any(step.kind == "receive" and step.message is None for step in trace.steps)
+
+
 def test_a_message_waits_while_its_sender_asks_for_permission():
     trace, remark = choose_example(load_model(str(CASES / "asking.py")), Bounds(2, 1))
     assert remark == WAITS and compute_layout(trace).bars

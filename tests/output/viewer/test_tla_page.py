@@ -37,6 +37,14 @@ def test_the_page_opens_at_the_violation_with_the_overtaken_message(opened):
     assert texts(browser, ".narration") == ["Say: ann sends question to bob, carol"]
 
 
+@pytest.mark.external
+def test_a_step_of_no_process_has_its_name_in_the_diagram(opened):
+    states = ("net = {}; lease = TRUE", 'net = {[from |-> "a", to |-> "b"]}', "lease = FALSE", "net = {}")
+    document = build_tla_document(make_trace(*states, actions="Send Expire Receive"))
+    browser = opened(document, fragment="#step=3")
+    assert document["steps"][1]["processes"] == [] and texts(browser, ".canvas .caption") == ["Expire"]
+
+
 def test_a_run_without_messages_shows_its_states_as_text_and_no_diagram(opened, rst_1b):
     states = [parse_state('x = "<b>a</b>"'), parse_state("x = {1}")]
     trace = build_trace("M", "TLC", states, [Action("<i>Up</i>")], Failure("liveness"), stutters=True)

@@ -296,7 +296,8 @@ function save(how) {
   diagram.showStep(completed() || run.steps.length);
   parts.canvas.append(diagram.element);
   const names = drawn.layout.rows.map((y, i) => ({ text: run.who(i + 1), y }));
-  how(picture(diagram.element, names), (run.called || "run").replace(/[^\w.-]+/g, "-").slice(0, 60));
+  const remark = run.chosen?.length && `not the default reading: ${run.chosen.map(([id]) => id).join(" ")}`;
+  how(picture(diagram.element, names, remark), (run.called || "run").replace(/[^\w.-]+/g, "-").slice(0, 60));
   diagram.element.remove();
 }
 

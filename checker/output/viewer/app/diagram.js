@@ -77,7 +77,7 @@ export class Diagram {
     for (let process = 1; process <= run.processes; process += 1) found.push(...this.line(process));
     run.steps.forEach((step, i) => {
       if (step.kind !== "joint") return;
-      const ys = [layout.y(step.processes[0]), layout.y(step.processes[step.processes.length - 1])];
+      const ys = [layout.y(step.processes[0] ?? 1), layout.y(step.processes.at(-1) ?? run.processes)];
       found.push(...[-2, 2].map((d) => this.from(i + 1, svg("line", { x1: layout.x(i + 1) + d, y1: ys[0], x2: layout.x(i + 1) + d, y2: ys[1], class: "joint" }))));
     });
     return svg("g", { "aria-hidden": "true" }, found);

@@ -15,7 +15,7 @@ export function showFact(run, message, dests) {
   return `${run.name(message)} → ${dests.map((to) => placeOf(run, to)).join(", ") || "nobody"}`;
 }
 
-function placeOf(run, process) {
+export function placeOf(run, process) {
   return run.names.processes[process - 1] ?? String(process);
 }
 

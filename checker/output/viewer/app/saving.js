@@ -4,7 +4,8 @@ import { svg } from "./dom.js";
 
 const STYLES = ["fill", "fill-opacity", "stroke", "stroke-width", "stroke-dasharray", "stroke-linejoin", "stroke-linecap", "opacity", "font-size", "font-weight", "font-family", "display", "transform"];
 
-export function picture(element, names) {
+// `remark`, if there is one, stands below the diagram.
+export function picture(element, names, remark) {
   const margin = 20 + 8 * Math.max(9, ...names.map(({ text }) => text.length));
   const copy = element.cloneNode(true);
   const originals = element.querySelectorAll("*");
@@ -19,10 +20,10 @@ export function picture(element, names) {
     label.before(label.cloneNode(true));
     label.setAttribute("stroke", "none");
   }
-  const [width, height] = ["width", "height"].map((name) => Number(element.getAttribute(name)));
+  const [width, height] = [Number(element.getAttribute("width")), Number(element.getAttribute("height")) + (remark ? 24 : 0)];
   const ground = getComputedStyle(element).backgroundColor;
   const ink = getComputedStyle(element).color;
-  const labels = names.map(({ text, y }) => svg("text", { x: 14, y: y + 4.5, "font-size": 13, "font-weight": 600, fill: ink, "font-family": "sans-serif" }, text));
+  const labels = names.concat(remark ? { text: remark, y: height - 14 } : []).map(({ text, y }) => svg("text", { x: 14, y: y + 4.5, "font-size": 13, "font-weight": 600, fill: ink, "font-family": "sans-serif" }, text));
   return svg("svg", { xmlns: "http://www.w3.org/2000/svg", viewBox: `0 0 ${width + margin} ${height}`, width: width + margin, height },
     svg("rect", { width: width + margin, height, fill: ground }), labels, svg("g", { transform: `translate(${margin} 0)` }, [...copy.childNodes]));
 }

@@ -97,7 +97,9 @@ export function whyItWaits(run, step, message, at) {
   if (!missing.length && send.after) return words`${waits}, although no message on which it depends is missing there.`;
   if (!missing.length) {
     const elsewhere = unseen.filter((other) => run.sends.get(other).process !== at);
-    const hint = elsewhere.length ? words` ${some(run, elsewhere)} came before it, but ${elsewhere.length > 1 ? "are" : "is"} not addressed to ${place}.` : "";
+    const late = run.isBuiltIn && inTransit(run, step).find((packet) => !packet.message && packet.to === at && packet.sent < send.number);
+    const hint = late ? words` An earlier control message, ${named(run, null, late.kind)} from ${run.who(late.sender)}, has not ${hasArrived(late, step) ? "been taken" : "arrived"} yet.`
+      : elsewhere.length ? words` ${some(run, elsewhere)} came before it, but ${elsewhere.length > 1 ? "are" : "is"} not addressed to ${place}.` : "";
     return words`${waits}, although causal order would allow its delivery.${hint}${signalsAbout(run, step, message)}`;
   }
   const [first, ...rest] = missing.reverse();
@@ -169,7 +171,7 @@ function notDelivered(run, place) {
 export function storyOf(run) {
   const { property, message, before, process, chain, step, reasons } = run.violation;
   if (property !== "CausalOrder" || !chain.length || !process) {
-    const left = [...run.inTransit].map((packet) => words`${withContents(run, packet)} to ${run.who(packet.to)}`);
+    const left = [...run.inTransit].filter((packet) => !hasArrived(packet, step)).map((packet) => words`${withContents(run, packet)} to ${run.who(packet.to)}`);
     return [
       ...reasons.map((reason) => [reason, null]),
       ...run.at(step).withheld.filter((one) => one === message).map((one) => [words`No packet of ${named(run, one)} has left its sender.`, run.sends.get(one).number]),

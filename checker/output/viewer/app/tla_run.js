@@ -20,14 +20,16 @@ export class TlaRun {
       ({ ...copy, number: i + 1, waitsAfter: null, ink: this.ink(copy.message), role: copy === early ? "offender" : copy === late ? "earlier" : "plain" }));
     placeInSlots(this.packets);
     this.steps = source.steps.map((step, i) => ({
-      ...step, number: i + 1, kind: "tla", process: step.processes[0], sends: [], receipts: [],
+      ...step, number: i + 1, kind: step.processes.length || step.events ? "tla" : "joint", process: step.processes[0], sends: [], receipts: [],
       sentence: [step.action || "A step", step.events].filter(Boolean).join(": "),
     }));
     for (const packet of this.packets) {
       if (packet.copiedFrom === null) this.steps[packet.sent - 1]?.sends.push(packet);
       this.steps[packet.received - 1]?.receipts.push(packet);
     }
-    this.happenings = this.steps.flatMap((step) => step.processes.flatMap((process) => this.happeningsAt(step, process)));
+    // A step of no process has its name above the first line, and a bar across all lines unless it moves a message.
+    const nameOnly = (step) => (this.processes ? [{ ...this.happeningsAt(step, 1)[0], shape: "none" }] : []);
+    this.happenings = this.steps.flatMap((step) => (step.process ? step.processes.flatMap((process) => this.happeningsAt(step, process)) : nameOnly(step)));
     const last = this.steps.at(-1);
     const ring = last?.process && source.marksLastStep ? [last.number, last.process] : null;
     this.violation = source.verdict ? { step: this.steps.length, ring, chain: [], message: early?.message, before: late?.message } : null;
