@@ -10,7 +10,7 @@ import pytest
 import precede
 from precede.checker.tlc.specs import counterexamples
 from precede.checker.tlc.specs.spec_tools import Tools
-from precede.checker.tlc.traces.findings import Finding, take_entries
+from precede.checker.tlc.traces.findings import Finding
 from precede.checker.tlc.traces.tla_trace import trace_from_output
 from precede.checker.tlc.traces.trace_text import title_findings
 from tests.common.support.tla_cases import CASES
@@ -303,12 +303,6 @@ def test_an_algorithm_without_processes_is_made_fair_as_advised(tmp_path):
     assert (2, "in PlusCal, `--fair algorithm` would make the algorithm fair") in lines
     file.write_text(text.replace("--algorithm", "--fair algorithm"))
     assert precede.tlc(file, property="Set", workers=1).verdict == "holds"
-
-
-def test_a_limit_does_not_part_a_formula_from_its_values():
-    entry = [Finding(0, "A.tla:1"), Finding(1), Finding(1)]
-    assert [len(take_entries(entry * 3, limit)) for limit in (6, 7, 8, 9)] == [6, 6, 6, 9]
-    assert len(take_entries([*entry, Finding(outcome="more guards that are false:"), *entry], 4)) == 3
 
 
 def test_a_refinement_shows_its_abstract_variable_before_and_after_the_step():

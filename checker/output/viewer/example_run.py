@@ -52,20 +52,20 @@ def choose_example(model: LoadedModel, bounds: Bounds, scenario: Scenario | None
         if remark != NONE_FOUND:
             break
     best, schedule = _complete(calls, run, schedule, random)
-    _, labels, _ = best
-    for _ in range(MAX_VARIED_STEPS // len(schedule) if labels else 0):
+    for _ in range(MAX_VARIED_STEPS // len(schedule) if best[1] else 0):  # a model may have no labels
         score, varied = _complete(calls, run, schedule[: random.randrange(len(schedule))], random)
         if score >= best:
             best, schedule = score, varied
     return Example(record_trace(calls, bounds, schedule, scenario=scenario), WAITS if best[0] else remark)
 
 
-def _complete(calls: TracedCalls, run: Run, start: Schedule, random: Random) -> tuple[tuple[bool, int, int], Schedule]:
+def _complete(calls: TracedCalls, run: Run, start: Schedule, random: Random) -> tuple[tuple[int, ...], Schedule]:
     """Go on at random after these steps. Return the run after its score: whether a message waits in it, how many
-    labelled steps it executes, and how many of them have an effect."""
-    seen, events, executed, waits = {run.global_state()}, list[Event](), set[ExecutedLabel](), False
+    labelled steps it executes, whether a signal ends a wait, and how many of those steps have an effect."""
+    seen, events, executed = {run.global_state()}, list[Event](), set[ExecutedLabel]()
+    waits = is_released = False
     while len(events) < MAX_RUN_STEPS and (run.moves() or run.enabled_sends()):
-        before = run.locals
+        before = run
         if len(events) < len(start):
             run = run.branch()
             step = run.take(start[len(events)])
@@ -74,10 +74,12 @@ def _complete(calls: TracedCalls, run: Run, start: Schedule, random: Random) -> 
         else:
             break
         events.append(step.event)
-        executed.update(calls.ran_in_step(step, before))
+        executed.update(calls.ran_in_step(step, before.locals))
         waits |= _has_wait(run, step)
+        if step.taken and not step.message:
+            is_released |= any(one.message and one not in step.waiting for one in before.waiting_packets())
     effective = {one.label for one in executed if one.changed}
-    return (waits, len({one.label for one in executed}), len(effective)), tuple(events)
+    return (waits, len({one.label for one in executed}), is_released, len(effective)), tuple(events)
 
 
 def _search_wait(start: Run, random: Random, limit: int) -> tuple[Schedule, str]:

@@ -61,15 +61,6 @@ def limit_findings(findings: Sequence[Finding]) -> tuple[Finding, ...]:
     return tuple(one._replace(expression=shorten(one.expression), outcome=shorten(one.outcome)) for one in kept)
 
 
-def take_entries(findings: Sequence[Finding], limit: int) -> Sequence[Finding]:
-    """Return at most `limit` lines. They end before a formula, not between one and its values, if that keeps half."""
-    if len(findings) <= limit:
-        return findings
-    ends = [n for n in range(limit // 2, limit + 1) if findings[n].location or not findings[n].depth]
-    end = min(ends, key=lambda n: (max(findings[n].depth, 1), -n), default=limit)
-    return findings[: end - 1 if findings[end - 1].is_heading else end]
-
-
 def split_place(location: str) -> tuple[str, int]:
     """Return the file and the line of a location such as "M.tla:8 (label pay)"; the line is 0 if it has none."""
     found = re.match(r"(.*?):(\d{1,9})\b", location)

@@ -28,7 +28,7 @@ from precede.checker.support.progress import counted, format_bytes
 from ..common.coverage import applied_operator, source_span
 from ..common.output import TlcOutput
 from ..common.values import TlaParseError, Value, format_value, is_same, parse_value, parse_variable
-from .findings import CONDITIONS, MAX_REASON, Finding, parse_findings, take_entries
+from .findings import CONDITIONS, MAX_REASON, Finding, parse_findings
 
 MAX_STEPS = 65_536
 """TLC itself takes no longer runs."""
@@ -161,7 +161,7 @@ class TlaTrace:
     @property
     def brief(self) -> Sequence[Finding]:
         """The `reason` without the conditions of its steps; for an older file, which has none, the start of `why`."""
-        lines = self.reason or take_entries(self.why, MAX_REASON)
+        lines = self.reason or self.why[:MAX_REASON]
         return tuple(takewhile(lambda one: not one.outcome.startswith(CONDITIONS), lines))
 
     @property

@@ -13,7 +13,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 
-from ...traces.findings import Finding
 from ...traces.tla_trace import TlaTrace
 from ..spec_tools import Search, Tools
 from .actions import SUCCESSOR, ActionWriter, Attempts, Failure, read_attempts
@@ -23,7 +22,6 @@ from .companions import Callee
 from .dead_ends import adapt_to_log, write_constraints
 from .fairness import Loop, SpecificationWriter
 from .marks import Marks, Scope
-from .origins import Origins
 from .passes import NoExplanation, NothingFalse, Pass, Printed, run_passes
 from .reasons import Steps, read_history
 from .relevance import Relevance
@@ -33,7 +31,6 @@ from .temporal import Evaluation, PropertyWriter, UnsupportedFormula, Written
 
 MAX_STEPS = 100
 """In how many of the last steps the assignments are traced."""
-NOTHING_FALSE = "precede found no false part of it on this run"
 
 
 def explain_assertion(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace) -> tuple[Explanation, Steps]:
@@ -64,9 +61,10 @@ def explain_liveness(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace)
 
     A later part that TLC could not evaluate is left out. Raises NoExplanation if no part of the property is false.
     """
-    if trace.loop is None:
-        return _explain_prefix(tools, probe, marks, trace)
-    on_loop = range(trace.loop, len(trace.actions) + trace.stutters)  # the indices of its states
+    # A current TLC prints no loop if every continuation violates the property. The last state then stands for it.
+    last = len(trace.actions)
+    start = last if trace.loop is None else trace.loop
+    on_loop = range(start, max(last, start + 1))  # the indices of its states
     adapt_to_log(marks)
     specification = SpecificationWriter(marks, _find_configured(marks, "SPECIFICATION"))
     properties = _write_properties(marks, trace)
@@ -79,7 +77,7 @@ def explain_liveness(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace)
         "enabled fairness": Pass(enabled, on_loop),
         "first successors": Pass(action, [0], is_action=True),
         "values in property": Pass(atoms, on_loop, has_details=True),
-        **_plan_history(action, trace, stuck_from=trace.loop),
+        **_plan_history(action, trace, stuck_from=start),
     }
     printed = run_passes(tools, probe, marks, trace.states, passes)
     steps = read_history(marks, trace, printed)
@@ -88,12 +86,16 @@ def explain_liveness(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace)
     if not printed["property"]:
         return Explanation(), steps
     evaluation = Evaluation(marks, trace, printed["property"], printed["values in property"])
-    formula = next((one for one, _ in properties if not evaluation.evaluate(one)[0].value), None)
+    false = (one for one, _ in properties if not evaluation.evaluate(one)[0].value)
+    formula = next(
+        (one for one in false if trace.loop is not None or evaluation.evaluate(one)[0].horizon <= last), None
+    )
     if formula is None:
-        raise NothingFalse(NOTHING_FALSE)
+        raise NothingFalse("precede found no false part of it on this run")
     findings = evaluation.explain(formula)
     if evaluation.evaluate(formula)[0].horizon < len(trace.states):  # neither the loop nor fairness has a part in it
-        return _add_setters(findings, steps.origins), steps
+        reason = compose(findings, [], steps.origins.list_setters(findings))
+        return Explanation(reason, findings, steps.origins.find_last_setter(findings)), steps
 
     # Why does no action lead out of the loop?
     attempts = {index: _read_guards(printed, index) for index in printed["guards"]}
@@ -105,30 +107,8 @@ def explain_liveness(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace)
     relevance = Relevance(marks, evaluation.goal, evaluation.witness, failures)
     initially_enabled = {one.action for one in read_attempts(printed["first successors"].get(0, [])).successors}
     lasso = Lasso(marks, trace, loop, relevance, steps.origins, initially_enabled)
-    details = read_attempts(printed["values in guards"].get(trace.loop, []))
+    details = read_attempts(printed["values in guards"].get(start, []))
     return lasso.describe(findings, evaluation.goal_findings, details, printed["earlier successors"]), steps
-
-
-def _explain_prefix(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace) -> tuple[Explanation, Steps]:
-    """Explain a run without a loop, which a current TLC prints if every continuation violates the property."""
-    properties, last = _write_properties(marks, trace), len(trace.actions)
-    atoms = write_sequence(*(text for _, text in properties))
-    passes = {"property": Pass(atoms, range(last + 1)), "values in property": Pass(atoms, [last], has_details=True)}
-    passes |= plan_assignments(write_action(ActionWriter(marks)), trace)
-    printed = run_passes(tools, probe, marks, trace.states, passes)
-    steps = read_history(marks, trace, printed)
-    if not printed["property"]:
-        return Explanation(), steps
-    evaluation = Evaluation(marks, trace, printed["property"], printed["values in property"])
-    for formula, _ in properties:
-        if not (truth := evaluation.evaluate(formula)[0]).value and truth.horizon <= last:
-            return _add_setters(evaluation.explain(formula), steps.origins), steps
-    raise NothingFalse(NOTHING_FALSE)
-
-
-def _add_setters(findings: Sequence[Finding], origins: Origins) -> Explanation:
-    reason = compose(findings, [], origins.list_setters(findings))
-    return Explanation(reason, findings, origins.find_last_setter(findings))
 
 
 def plan_assignments(action: str, trace: TlaTrace) -> dict[str, Pass]:

@@ -36,8 +36,6 @@ from .passes import Printed
 from .relevance import Relevance, is_fault
 
 UNTESTED = Finding(outcome="more fairness would exclude this run; whether the property then holds was not checked")
-MAX_BEFORE_ORIGINS = 18
-"""How many lines of false guards come before the origins of their values, which the terminal should still show."""
 MAX_GUARDS = 24
 """How many lines the false guards get in a reason."""
 MAX_DETAILED_STATES = 30
@@ -60,7 +58,7 @@ def describe_dead_end(
     idle, sources = origins.explain(origins.slice_variables(guards), guards, MAX_VARIABLES)
     disabling = [] if trace.deepest_states else _describe_disabling_step(marks, trace, failures[0].action, earlier)
     depth = 1 if opening else 0
-    why = _arrange([*formula, *idle, *disabling, *opening], indent(guards, depth), sources)
+    why = [*formula, *idle, *disabling, *opening, *indent(guards, depth), *sources]
     if sum(not one.depth for one in guards) > MAX_GUARDS // 2:  # the cases of one guard must not hide another action
         shown = drop_repeated_values(list(iter_guard_findings(marks, failures, trace.states, enabled, max_cases=1)))
     decisive, end = take_first_entry(shown), None
@@ -171,7 +169,7 @@ class Lasso:
         incidental = self._list_incidental(has_other_reason=bool(disabling))
         suspects = [one for one in loop.neglected if one not in incidental]
         reasons = list(loop.iter_findings(self._rank, details, incidental))
-        # If a suspect can influence the goal, or its fairness is too weak, then origins get fewer lines.
+        # The reason speaks of fairness only if a suspect can influence the goal, or its fairness is too weak.
         has_suspect = any(self.relevance.distance(one) < math.inf or one not in loop.uncovered for one in suspects)
         blocked = self._find_blocked(with_branches=True)
         failures = self.relevance.sort_failures(list(blocked))
@@ -183,10 +181,9 @@ class Lasso:
             variables = origins.slice_variables([*waiting, *guards, *reasons, *goal])
         else:  # the steps of the loop keep the goal from coming true, so what they read matters more than other guards
             variables = [*dict.fromkeys(origins.slice_variables([*goal, *reasons]) + origins.slice_variables(guards))]
-        limit = MAX_VARIABLES // 2 if has_suspect else MAX_VARIABLES
-        idle, sources = origins.explain(variables, [*goal, *reasons, *guards], limit)
+        idle, sources = origins.explain(variables, [*goal, *reasons, *guards], MAX_VARIABLES)
         first = reasons + idle + disabling if suspects else idle + disabling + reasons
-        why = drop_repeated_values([*opening, *_arrange(first, guards, [*sources, *loop.mention(incidental)])])
+        why = drop_repeated_values([*opening, *first, *guards, *sources, *loop.mention(incidental)])
         action = take_first_entry([one for one in reasons if one.location or one.depth])
         is_dead_end = self._has_mismatch or not (loop.enabled or (loop.idle and action))
         if self.trace.stutters and guards and is_dead_end and not has_suspect:
@@ -311,19 +308,6 @@ def _describe_disabling_step(marks: Marks, trace: TlaTrace, awaited: Action, ear
             outcome = f"{taken[0]} in step {index + 1} disabled {awaited}, which is never enabled again"
             return [Finding(0, marks.locate(taken[0].definition), outcome=outcome)]
     return []
-
-
-def _arrange(first: Sequence[Finding], guards: Sequence[Finding], origins: Sequence[Finding]) -> list[Finding]:
-    """Return the `first` lines, the guards and the origins. If the guards are many, only the first ones come early."""
-    top = min((one.depth for one in guards if one.role), default=0)
-    starts = (n for n, one in enumerate(guards) if n >= MAX_BEFORE_ORIGINS and one.depth <= top and one.role)
-    end = next(starts, len(guards)) if origins else len(guards)
-    early, late = guards[:end], guards[end:]
-    if late and early[-1].is_heading:
-        early, late = early[:-1], guards[end - 1 :]
-    elif late:
-        late = [Finding(outcome="more guards that are false:"), *indent(late, 1 - top)]
-    return [*first, *early, *origins, *late]
 
 
 def drop_repeated_values(findings: Sequence[Finding]) -> list[Finding]:
