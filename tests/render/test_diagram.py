@@ -149,9 +149,9 @@ def test_an_undeliverable_message_keeps_its_wait_bar_to_the_end():
     assert f"url(#wait-{OFFENDER.id})" in draw_diagram(trace)
 
 
-def test_the_heading_names_model_readings_system_and_property(tmp_path):
+def test_the_heading_names_model_system_and_property(tmp_path):
     words = " ".join(texts(render_svg(random_trace("ks", Bounds(3, 3), 5))))
-    for part in ("Kshemkalyani-Singhal", "KS-16a", "3 processes, at most 3 sends", "5 steps"):
+    for part in ("Kshemkalyani-Singhal", "3 processes, at most 3 sends", "5 steps"):
         assert part in words
     assert "violates CausalOrder: process 3 delivers" in " ".join(texts(render_svg(triangle_trace(tmp_path))))
 

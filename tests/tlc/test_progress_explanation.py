@@ -62,6 +62,7 @@ def test_an_action_without_fairness_is_named_after_one_more_run(monkeypatch, tmp
     ]
     assert (9, f'`Finish("{printing}")` stays enabled, but no fairness condition covers it') in lines
     assert (11, "the specification has only `\\A d \\in Desks : WF_vars(Start(d))`") in lines
+    assert "a guard" not in str(result).partition("stays enabled")[0]
     assert sum("PrecedeLastState" in search.workspace.modules for search in searches) == 1
     assert f'Finish("{printing}")' in [one["expression"] for one in result.as_json()["why"]]
     assert "Why the property is false:" in str(result)

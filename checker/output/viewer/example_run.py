@@ -19,11 +19,11 @@ from precede.checker.core.trace import Trace, record_trace
 from .document import Document, build_document
 from .statements import ExecutedLabel, TracedCalls
 
-SEED = 1
+SEED = 2
 SEARCH_STEPS = (60,) * 20 + (3000,)
 """The limit of each search. Short ones come first, since a depth-first search stays near its first choices."""
 MAX_RUN_STEPS = 300
-MAX_VARIED_STEPS = 1500
+MAX_VARIED_STEPS = 3000
 BRANCH_STATES = 50
 WAITS = "In this run a message has to wait."
 NONE_WAITS = "In none of its runs without faults does a message wait at a destination, or before it first leaves."

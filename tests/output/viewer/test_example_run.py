@@ -1,6 +1,7 @@
 """Tests of the page that `check --open` writes if the check holds, or if a call of the model does not return."""
 
 import webbrowser
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -27,9 +28,10 @@ def test_an_example_is_repeatable_has_a_wait_and_delivers_everything(name):
     assert choose_example(model, bounds).trace.schedule == trace.schedule
 
 
-def test_the_example_of_sa_sends_and_receives_an_extra_message():
+def test_in_the_example_of_sa_a_message_waits_for_an_extra_one():
     trace, remark = choose_example(load_model("sa", settings=["K=3"]), Bounds(3, 4))
-    assert remark == WAITS and any(step.kind == "receive" and step.message is None for step in trace.steps)
+    extras = [(last, step) for last, step in pairwise(trace.steps) if step.kind == "receive" and not step.message]
+    assert remark == WAITS and any(len(step.waiting) < len(last.waiting) for last, step in extras)
 
 
 def test_a_message_waits_while_its_sender_asks_for_permission():

@@ -191,8 +191,8 @@ class Lasso:
             return describe_dead_end(marks, self.trace, attempts, origins, {}, opening)._replace(why=why)
         if has_suspect:
             fairness, setter = [*take_first_entry(reasons)[:MAX_REASON], *_quote_fairness(reasons), UNTESTED], 0
-            nearest = min(map(self._measure_gap, suspects))
-            is_blocked_nearer = any(self._measure_gap(one.action, one.guard.rank) < nearest for one in failures)
+            nearest = min(map(self.relevance.distance, suspects))
+            is_blocked_nearer = any(self.relevance.distance(one.action) < nearest for one in failures)
             before, after = ([], fairness) if is_blocked_nearer else (fairness, [])
         else:  # what the steps of the loop do says more than the guard of an action that is not taken
             before = [] if self._has_mismatch else [*disabling, *action[:MIN_ENTRY]]
@@ -200,13 +200,10 @@ class Lasso:
             cause = [*before, *take_first_entry(guards)]
             read = cause if list_shown_variables(marks, cause) else goal
             after, setter = _merge(idle[:1], origins.summarize(read)), origins.find_last_setter(read)
-        shown = drop_repeated_values(self._describe_guards(self._select_helpful(failures), blocked, max_cases=1))
+        helpful = self._select_helpful(failures)
+        shown = drop_repeated_values(self._describe_guards(helpful, blocked, max_cases=1))
         before = [*abridge(opening, MAX_REASON // 2, beside=[*before, *shown, *after]), *before]
         return Explanation([*before, *abridge(shown, MAX_GUARDS, "guard", before + after), *after], why, setter)
-
-    def _measure_gap(self, action: Action, passed_guards: int = 0) -> tuple[float, ...]:
-        """Sort first the action that should have run. Among equals, one that got past a guard had its turn."""
-        return self.relevance.distance(action), self.relevance.ignores_witness(action), -passed_guards
 
     def _may_help(self, action: Action) -> bool:
         return self.relevance.distance(action) < math.inf and not is_fault(action)
@@ -269,10 +266,18 @@ class Lasso:
 
     def _select_helpful(self, failures: list[Failure]) -> list[Failure]:
         """Return every alternative of the first action, and then the guards of the others that may lead to the goal."""
-        own = sorted((one for one in failures if one.action == failures[0].action), key=lambda one: one.guard.node.span)
-        others = [one for one in failures if one.action != failures[0].action and self._may_help(one.action)]
-        # First guards say least, and must not crowd out the values of several alternatives.
-        return own + [one for one in others if one.guard.rank or own[0].guard == own[-1].guard]
+        ran = {action.name.partition("(")[0] for action in self.trace.actions}
+        ran |= {action.definition.name for action in self.loop.enabled}
+        by_action: dict[Action, list[Failure]] = {one.action: [] for one in failures}
+        for failure in sorted(failures, key=lambda one: one.guard.node.span):
+            by_action[failure.action].append(failure)
+        helpful: list[Failure] = []
+        for action, own in by_action.items():
+            # An action that has run, and now stops at its one first guard, only awaits its turn.
+            awaits_turn = action.definition.name in ran and own[0].guard == own[-1].guard and not own[0].guard.rank
+            if not helpful or (self._may_help(action) and not awaits_turn):
+                helpful += own
+        return helpful
 
     def _describe_guards(self, failures: list[Failure], blocked: dict[Failure, int], max_cases: int) -> list[Finding]:
         """Return the lines on the false guards, each in the state whose index `blocked` has."""
