@@ -32,4 +32,6 @@ export function useNotationOf(run) {
   notation.index = (i) => (run.hasNamedIndices ? run.who(i + 1) : String(i + (run.firstIndex ?? 1)));
   notation.message = (message) => run.names.messages?.[message] ?? message;
   notation.entry = (item) => showEntry(run, item);
+  notation.blank = (item) => readEntry(run, item)?.number === 0 && showEntry(run, item).split("nothing of ")[1];
+  notation.optional = run.isBuiltIn ? ["MCV", "ECV"] : []; // GK's copies carry them only under some readings
 }

@@ -9,7 +9,8 @@ const LONGEST_CONTENTS = 60;
 const CONTAINERS = ["list", "deque", "set", "frozenset", "dict", "defaultdict", "OrderedDict"];
 
 // How an index from 0, a message such as "1.2" and an entry of a set are written. notation.js sets them for a run.
-export const notation = { index: (i) => String(i + 1), message: (message) => message, entry: show };
+// `blank` gives the process of which an entry says nothing. An `optional` field is shown only if it is not empty.
+export const notation = { index: (i) => String(i + 1), message: (message) => message, entry: show, blank: () => null, optional: [] };
 
 export function show(value) {
   if (value === null) return "–";
@@ -153,7 +154,8 @@ function marked(tag, value, { before, other, lit, part, fault }, kind) {
 }
 
 function record(value, marks) {
-  return html("dl", { class: "record", title: hasClass(value) && value.class }, fieldsOf(value).map(([name, item]) => html("div", {}, html("dt", {}, button(name, within(marks, name).part)), html("dd", {}, renderPart(item, within(marks, name))))));
+  const fields = fieldsOf(value).filter(([name, item]) => !notation.optional.includes(name) || item?.length !== 0);
+  return html("dl", { class: "record", title: hasClass(value) && value.class }, fields.map(([name, item]) => html("div", {}, html("dt", {}, button(name, within(marks, name).part)), html("dd", {}, renderPart(item, within(marks, name))))));
 }
 
 // A packet in a state: the name of its message, and its header.
@@ -225,7 +227,10 @@ function entries(items, marks, kind, text) {
   // A key of a mapping that gets another value is changed, not removed and added.
   const identify = (item) => JSON.stringify(kind === "map" ? item[0] : item);
   const [kept, old] = [new Set(items.map(identify)), new Map(itemsOf(marks.before).map((item) => [identify(item), item]))];
+  // Blank entries share one chip, unless they are new or differ from the other run.
+  const blank = items.filter((item) => kind === "set" && notation.blank(item) && [before, other].every((some) => some.has(JSON.stringify(item))));
   const found = items.map((item, i) => {
+    if (blank.includes(item)) return item === blank.at(-1) && html("li", {}, button(`nothing of ${blank.map(notation.blank).join(", ")}`, marks.part));
     const [shown, part, json] = [text(item), partOf(item), JSON.stringify(item)];
     const change = !before.has(json) && (old.has(identify(item)) ? `was ${text(old.get(identify(item)))}` : "added");
     const kinds = classes(change && "new", !other.has(json) && "differs", within(marks, i).lit.length && "blocks", marks.fault?.(item, part?.name));
