@@ -19,7 +19,8 @@ from precede.checker.core.trace import Trace, record_trace
 from .document import Document, build_document
 from .statements import ExecutedLabel, TracedCalls
 
-SEED = 2
+SEED = 5
+"""With this seed, an extra message delays another in the example of SA. About one seed in four does that."""
 SEARCH_STEPS = (60,) * 20 + (3000,)
 """The limit of each search. Short ones come first, since a depth-first search stays near its first choices."""
 MAX_RUN_STEPS = 300
@@ -77,7 +78,7 @@ def _complete(calls: TracedCalls, run: Run, start: Schedule, random: Random) -> 
         executed.update(calls.ran_in_step(step, before.locals))
         waits |= _has_wait(run, step)
         if step.taken and not step.message:
-            is_released |= any(one.message and one not in step.waiting for one in before.waiting_packets())
+            is_released |= any(one.message and one not in run.waiting_packets() for one in before.waiting_packets())
     effective = {one.label for one in executed if one.changed}
     return (waits, len({one.label for one in executed}), is_released, len(effective)), tuple(events)
 
