@@ -15,9 +15,11 @@ from __future__ import annotations
 import argparse
 import ast
 import builtins
+import faulthandler
 import gc
 import hashlib
 import json
+import linecache
 import os
 import random
 import signal
@@ -43,6 +45,7 @@ from cosmic_ray.ast import ast_nodes, get_ast
 from cosmic_ray.mutating import mutate_code
 from cosmic_ray.operators.provider import OperatorProvider
 
+from precede.checker.core.code import source as definitions
 from precede.checker.support.native import kernels
 from precede.checker.support.native.runtime import Kernel, KernelDispatch
 from precede.checker.support.native.source_digest import referenced_values
@@ -178,11 +181,15 @@ def replace_code(file: Path, source: str | ast.Module) -> None:
             function.__code__ = new[old.co_qualname, old.co_firstlineno]
 
 
+def list_lines(code: CodeType) -> set[tuple[str, int]]:
+    """Return the lines of a function, each with its file."""
+    return {(code.co_filename, line) for part in walk_code(code) for *_, line in part.co_lines() if line}
+
+
 @cache
 def list_kernel_lines(kernel: Kernel) -> set[tuple[str, int]]:
     """Return the files and lines of a kernel, and of all that it may call."""
-    code = kernel.function.__code__
-    lines = {(code.co_filename, line) for *_, line in code.co_lines() if line}
+    lines = list_lines(kernel.function.__code__)
     for _, value in referenced_values(kernel):
         for callee in value.functions.values() if isinstance(value, KernelDispatch) else [value]:
             if isinstance(callee, Kernel):
@@ -194,10 +201,11 @@ def install_mutant(mutant: Mutant) -> None:
     """Change the functions and kernels of this process, which must not have called a kernel yet."""
     kernels.CACHE.save = lambda compiled: None
     for kernel in find_objects(Kernel):
-        code = kernel.function.__code__
-        if code.co_filename == str(mutant.file) and any(line == mutant.line for *_, line in code.co_lines()):
+        if (str(mutant.file), mutant.line) in list_lines(kernel.function.__code__):
             kernel.source = mutant.source
     replace_code(mutant.file, mutant.source)
+    # The prover executes some of its own functions symbolically, from their source.
+    linecache.cache[str(mutant.file)] = len(mutant.source), None, mutant.source.splitlines(True), str(mutant.file)
 
 
 def run_in_fork(job: Callable[[], Iterable[object]]) -> list[Any]:
@@ -206,6 +214,7 @@ def run_in_fork(job: Callable[[], Iterable[object]]) -> list[Any]:
         if not (child := os.fork()):
             try:
                 os.setpgid(0, 0)
+                faulthandler.disable()  # a mutated kernel may well crash
                 for value in job():
                     print(json.dumps(value), file=file, flush=True)
             finally:
@@ -271,22 +280,31 @@ class Reach:
 
     def _measure(self, items: list[pytest.Item]) -> Iterator[tuple[float, str] | None]:
         reached = builtins.REACHED = bytearray(self.size)
+        original = {function: function.__code__ for function in find_objects(FunctionType)}
         for file, source in self.sources.items():
             replace_code(Path(file), LineRecorder(self.offsets[file]).visit(ast.parse(source)))
         called, call = set(), Kernel.__call__
+        translated, find_definition = set(), definitions.find_definition
 
         def record_call(kernel: Kernel, *arguments: object) -> object:
             called.add(kernel)
             return call(kernel, *arguments)
 
-        Kernel.__call__ = record_call
+        def record_translation(function: FunctionType, *arguments: Any) -> object:
+            if function in original and function.__code__.co_filename in self.sources:
+                function.__code__ = original[function]  # the prover refuses code that differs from its source
+                translated.update(list_lines(function.__code__))
+            return find_definition(function, *arguments)
+
+        Kernel.__call__, definitions.find_definition = record_call, record_translation
         started = sum(os.times()[:4])
         for failure in run_tests(items, {}):
-            for file, line in set().union(*map(list_kernel_lines, called)):
+            for file, line in translated.union(*map(list_kernel_lines, called)):
                 if file in self.offsets:
                     reached[self.offsets[file] + line] = 1
             yield None if failure else (sum(os.times()[:4]) - started, zlib.compress(reached).hex())
             called.clear()
+            translated.clear()
             reached[:] = bytes(self.size)
             started = sum(os.times()[:4])
 

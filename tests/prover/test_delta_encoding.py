@@ -51,6 +51,7 @@ class ReadsAnotherChannel(Rebuilt):
     (ForgetsAtSend, "fifo-delivery", False), (ForgetsAtReceipt, "fifo-delivery", False),
     (ReadsAnotherChannel, "fifo-delivery", False),
 ])  # fmt: skip
+@pytest.mark.every_change
 def test_the_decoded_value_must_depend_only_on_earlier_packets_of_its_channel(model, channel, is_extended):
     """`is_extended` says whether the prover may add the rebuilt matrix to each packet."""
     found = add_decoded_values(model(), translate_protocol(model(), "multicast"), "multicast", channel)

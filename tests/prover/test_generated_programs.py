@@ -46,6 +46,7 @@ def compare_programs(kind, examples, random_seed, **options):
     return counts
 
 
+@pytest.mark.every_change
 def test_a_few_generated_functions_agree_with_cpython():
     counts = sum((compare_programs("functions", 10, seed, inputs=2) for seed in (1, 2, 3)), Counter())
     assert counts["compared"] >= MIN_SHARE * counts["programs"], counts
@@ -58,12 +59,14 @@ def test_generated_functions_agree_with_cpython():
 
 
 @pytest.mark.fuzz
+@pytest.mark.every_change
 def test_generated_loops_over_a_buffer_agree_with_cpython():
     assert compare_programs("models", 6, 0)["compared"]
 
 
 @pytest.mark.fuzz
 @pytest.mark.parametrize(("kind", "examples"), [("loops", 150), ("functions", 100)])
+@pytest.mark.every_change("functions-100")
 def test_programs_that_are_executed_path_by_path_agree_with_cpython(kind, examples):
     counts = compare_programs(kind, examples, 5, inputs=8, by_paths=True)
     assert counts["compared"] >= MIN_SHARE * counts["programs"] and counts["inputs: error predicted"], counts

@@ -100,6 +100,7 @@ def effect_matches(conditions, sample, effect, transition, after):
 
 
 @pytest.mark.parametrize(("model", "seeds"), CASES)
+@pytest.mark.every_change("AllAtOnce-seeds0", "Floor-seeds1")
 def test_the_axioms_and_the_effects_are_those_of_real_runs(model, seeds):
     """Each real step satisfies the axioms, and some symbolic move of its handler yields the real counters after it.
 

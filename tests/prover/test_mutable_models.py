@@ -134,6 +134,7 @@ def test_an_object_that_an_earlier_step_has_stored_twice_must_not_change(shares,
 
 
 @pytest.mark.slow
+@pytest.mark.every_change
 def test_a_loop_that_changes_an_object_with_another_name_is_refused():
     source = (Path(__file__).parents[1] / "cases/prove/reused_parameter.py").read_text()
     with pytest.raises(Unsupported, match=r"the loop changes .* another name may refer"):
@@ -206,6 +207,7 @@ def test_a_global_must_not_change_through_the_state():
 
 
 @pytest.mark.parametrize("count", [12, pytest.param(150, marks=pytest.mark.fuzz)])
+@pytest.mark.every_change("12")
 def test_generated_programs_with_aliases_agree_with_cpython(count):
     outcomes = Counter()
 

@@ -112,6 +112,7 @@ def test_a_loop_style_is_proved(model):
     ("Positions", "if deliverable", "if i < 99 and deliverable", "by their positions"),
     ("Helpers", "(packet.message, *more)", "(*more, packet.message)", "another order"),
 ])  # fmt: skip
+@pytest.mark.every_change
 def test_a_loop_that_cannot_be_split_into_iterations_is_refused(tmp_path, name, old, new, message):
     """In the source of the model `name`, `old` becomes `new`. The refusal must contain `message`."""
     with pytest.raises(Unsupported, match=rf"changed.py, line \d+: .*{message}"):

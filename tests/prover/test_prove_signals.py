@@ -50,6 +50,7 @@ def test_a_token_that_numbers_the_broadcasts_is_proved():
 
 @sweep
 @pytest.mark.parametrize("name", STYLES)
+@pytest.mark.every_change
 def test_every_style_is_translated_and_agrees_with_python(name):
     assert count_compared_calls(getattr(signals, name)) > 20
 

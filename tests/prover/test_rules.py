@@ -129,6 +129,7 @@ def test_a_mutant_of_the_rule_makes_a_condition_false(name):
     assert any(has_late_counterexample(query, 3) for query in queries)
 
 
+@pytest.mark.every_change
 def test_a_rule_that_may_deliver_twice_is_refused():
     rule = prove_only_rule("mutants.py:DeliversTwice").rule
     assert rule.proof is None and "a tuple of varying length" in rule.reason

@@ -126,6 +126,8 @@ EXACT = [
     ARRAYS + "return bool(np.any(np.delete(a, i - 1) > np.delete(b, i - 1))), bool((a[:i] == b[:i]).all())",
     "Z = np.zeros((n + 1, n + 1), dtype=int)\nZ[i, j] = 1\nZ[:, k] += 2\n"
     "return (Z + np.eye(n + 1, dtype=int)).tolist()",
+    "return (i > 0) & (j < 0), (i > 0) | (j < 0), (i > j) & (t > 0), (i > j) | (t > 0)",
+    ARRAYS + "c = np.asarray(a)\nc[0] = 9\nreturn a.tolist(), np.asarray(a > 2, dtype=int).tolist()",
 ]  # fmt: skip
 
 
@@ -204,6 +206,8 @@ REFUSED = {
     "return OrderedDict([(i, 1), (j, 2)]) == OrderedDict([(j, 2), (i, 1)])": "as a whole",
     "H = []\nheapq.heappush(H, i)\nH.append(j)\nreturn heapq.heappop(H)": "may not be a heap",
     ARRAYS + "m = a > 2\nm += b\nreturn m.tolist()": "that is not of numbers",
+    ARRAYS + "A[1:, 0] = 9\nreturn A.tolist()": "some rows of a matrix",
+    "return [0, *V] == list(W)": "compared",
     "return np.zeros(n)": "type float",
     "return np.zeros(n, dtype=np.uint8)": "type uint8",
     ARRAYS + "c = A[:, 0]\nA[0, 0] = 9\nreturn c.tolist()": "another name may refer to it",

@@ -180,6 +180,7 @@ def configure(tmp_path_factory):
     "SPECIFICATION Spec ACTION_CONSTRAINT Counted": "TLCGet at Main:26",
     "SPECIFICATION Spec INVARIANT Cached": None,
 }.items())  # fmt: skip
+@pytest.mark.every_change
 def test_an_operator_counts_only_if_the_verdict_depends_on_it(configure, config, found):
     reason = explain_nondeterminism(configure(config))
     assert (reason and " ".join(reason.split()[:3])) == found
@@ -233,6 +234,7 @@ def test_a_defect_is_met_only_by_values_that_reach_it(configure, name, issues, m
     "INIT Init NEXT PrimedLambda": "Main:94", "INIT Init NEXT Instantiated": "Pure:4",
     "INIT Init NEXT Computed": None,
 }.items())  # fmt: skip
+@pytest.mark.every_change
 def test_an_argument_is_suspect_if_a_parameter_may_hide_a_variable(configure, config, place):
     formulas = configure(config)
     found = find_stale_argument(formulas)
@@ -282,6 +284,7 @@ def test_a_tlc_without_the_defect_gets_no_warning(monkeypatch):
         ("h >= 0", 3, "VIEW V omits h, which a checked formula reads"),
     ],
 )
+@pytest.mark.every_change
 def test_a_view_of_infinitely_many_states_stands_in_the_verdict(invariant, code, words, tmp_path, monkeypatch):
     monkeypatch.setattr(spec_runner, "MIN_RECHECK_SECONDS", 1)
     monkeypatch.setattr(spec_runner, "RECHECK_FACTOR", 0)
