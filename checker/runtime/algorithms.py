@@ -26,7 +26,7 @@ from .code_walk import describe_plain_value
 from .errors import SetupError
 from .model_code import ModelCode
 from .roster import Roster
-from .value_text import normalise_repr
+from .value_text import MAX_ORDERS, are_equal, list_dict_orders, normalise_repr
 
 AnyModel = str | type[Model] | Model
 """A built-in name such as "ks", "path/to/file.py:Class", a subclass of Model, or an instance of one."""
@@ -193,6 +193,13 @@ class Identity:
         self.wording = self.algorithm
         """The algorithm as this group names it. Up to 0.12 that text depended on `python -O` and the hash seed, and a
         peer of such a release accepts no other. So a node takes over the first such text from its store or a peer."""
+        self._reordered: set[str] = set()  # the texts of peers whose dicts have another order
+
+    def adopt_stored_wording(self, description: str) -> None:
+        """Like `adopt_wording`, and also keep the order of the dicts, since a peer up to 0.13 expects that."""
+        self.adopt_wording(description)
+        if (text := _MEMBERS.split(description)[0]) in self._reordered:
+            self.wording = text
 
     def adopt_wording(self, description: str) -> None:
         """Take the `wording` from a description, if that names this algorithm as 0.12 may have done."""
@@ -201,6 +208,13 @@ class Identity:
             self.wording = text
             if self._is_wording(self.announced):  # and not a still older digest
                 self.announced = text
+        elif text != self.algorithm and len(self._reordered) < MAX_ORDERS and self._is_reordering(text):
+            self._reordered.add(text)
+
+    def _is_reordering(self, text: str) -> bool:
+        return any(
+            are_equal(text, own) for own in (self.algorithm, self._optimised_algorithm)
+        ) and not self._is_wording(text)
 
     def _is_wording(self, text: str) -> bool:
         try:
@@ -220,7 +234,13 @@ class Identity:
         return crc32((algorithm + self._settings).encode())
 
     def _list_algorithms(self) -> list[str]:
-        return [*self._released_algorithms, self.algorithm, self.announced, self.wording]
+        own = [self.algorithm, self.announced, self.wording]
+        return [*self._released_algorithms, *own, *self._reordered, *self._dict_orders]
+
+    @cached_property
+    def _dict_orders(self) -> list[str]:
+        """The texts of equal models. A frame has only a checksum of its sender's, and needs no handshake."""
+        return list_dict_orders(self.algorithm)
 
     def describe(self, roster: Roster, algorithm: str | None = None) -> str:
         """Return the text that the nodes of an epoch compare, such as "KS() for 3 processes"."""
@@ -238,7 +258,7 @@ class Identity:
         if stored == self.describe(roster, self.algorithm):
             return self.algorithm
         for description, algorithm in self.list_descriptions(roster).items():
-            if normalise_repr(description) == normalise_repr(stored):
+            if are_equal(description, stored):
                 return stored.removesuffix(description.removeprefix(algorithm))
         return None
 

@@ -32,6 +32,7 @@ class Membership:
         self._rank, self._processes = roster.ranks[me], len(roster.members)
         self.description = identity.describe(roster)
         self._configuration = crc32(self.description.encode())
+        self._met_configurations: set[int] = set()
         own = (instance or 1 + secrets.randbelow(256**INSTANCE_BYTES - 1)).to_bytes(INSTANCE_BYTES)
         self.instances = _UNKNOWN * (self._rank - 1) + own + _UNKNOWN * (self._processes - self._rank)
         """The instance numbers of all members in a row, by rank; zeros for one that is not known yet."""
@@ -66,6 +67,8 @@ class Membership:
     def adopt_wording(self, description: str) -> None:
         """Name the algorithm as a peer's description does, if a peer of release 0.12 may need that."""
         self._identity.adopt_wording(description)
+        if description != self.description and description not in self._equal_configurations.values():
+            del self._equal_configurations  # the identity may have learnt this one
         self.description = self._identity.describe(self._roster)
         self._configuration = crc32(self.description.encode())
 
@@ -88,7 +91,8 @@ class Membership:
             raise FrameError("a frame has the wrong fields")
         if frame.report and not len(frame.report.stable) == len(frame.report.last) == self._processes + 1:
             raise FrameError("a frame has the wrong fields")
-        if frame.configuration != self._configuration:
+        if frame.configuration != self._configuration and frame.configuration not in self._met_configurations:
+            self._met_configurations.add(frame.configuration)
             self.adopt_wording(self._equal_configurations[frame.configuration])
         return self._roster.find_member(frame.sender)
 

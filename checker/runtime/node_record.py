@@ -78,7 +78,7 @@ def adopt_record(record: Mapping[str, Any], identity: Identity, given: Roster, m
     knows_a_peer = count_known(record["instances"]) > 1
     identity.announced = announced if knows_a_peer else normalise_repr(announced)
     if knows_a_peer:
-        identity.adopt_wording(record["description"])
+        identity.adopt_stored_wording(record["description"])
     return roster
 
 

@@ -6,35 +6,67 @@ It works on the text, since the stores of earlier releases have only that, and s
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from itertools import islice, permutations
 
 _TOKEN = re.compile(r"""'(?>[^'\\]|\\.)*+'|"(?>[^"\\]|\\.)*+"|, |.""", re.DOTALL)
 _CLOSING = {"{": "}", "(": ")", "[": "]", "<": ">"}
 _NUMBERS = re.compile(r"(?:[-+\d.e(){}, ]|True|False|frozenset)*")
 _PRIVATE_MODULE = re.compile(r"\bprecede_(?:user_\d+(?:_model)?|runtime_[0-9a-f]{8})\.")
 """The name under which this release or an earlier one has loaded a model's file."""
+MAX_ORDERS = 720
+"""The most texts of `list_dict_orders`: enough for one dict of six entries."""
+Arrange = Callable[[list[str]], list[str]]
 
 
-def normalise_repr(text: str) -> str:
+def normalise_repr(text: str, arrange: Arrange = list) -> str:
     """Sort the items of sets, and drop the names of private modules.
 
     A set of numbers stays as it is: its order does not depend on the hash seed, and released nodes expect that order.
+    `arrange` orders the entries of each dict. By default they stay too, for the sake of released nodes.
     """
-    return _read_items(iter(_TOKEN.findall(_PRIVATE_MODULE.sub("", text))), None)
+    return _read_items(iter(_TOKEN.findall(_PRIVATE_MODULE.sub("", text))), None, arrange)
 
 
-def _read_items(tokens: Iterator[str], closing: str | None) -> str:
+def are_equal(first: str, second: str) -> bool:
+    """Return whether two texts show the same values, whatever the order of their sets and dicts."""
+    try:
+        return normalise_repr(first, sorted) == normalise_repr(second, sorted)
+    except RecursionError:  # a peer's text may have any number of brackets
+        return False
+
+
+def list_dict_orders(text: str) -> list[str]:
+    """Return a normalised text with the entries of its dicts in every order, up to `MAX_ORDERS` texts."""
+    dicts: list[list[str]] = []
+
+    def collect(entries: list[str]) -> list[str]:
+        dicts.append(entries)
+        return entries
+
+    texts = [normalise_repr(text, collect)]
+    for entries in reversed(dicts):  # outer dicts first, while the inner ones still have their texts
+        own, *others = ("{" + ", ".join(order) + "}" for order in islice(permutations(entries), MAX_ORDERS))
+        texts += list(
+            islice((known.replace(own, other) for other in others for known in texts), MAX_ORDERS - len(texts))
+        )
+    return texts
+
+
+def _read_items(tokens: Iterator[str], closing: str | None, arrange: Arrange) -> str:
     """Return the text up to and including the bracket `closing`."""
     items, is_set = [""], closing == "}"
     for token in tokens:
         if token == closing:
             if is_set and not all(map(_NUMBERS.fullmatch, items)):
                 items.sort()
+            elif closing == "}" and not is_set:
+                items = arrange(items)
             return ", ".join(items) + token
         if token == ", ":
             items.append("")
         elif token in _CLOSING:
-            items[-1] += token + _read_items(tokens, _CLOSING[token])
+            items[-1] += token + _read_items(tokens, _CLOSING[token], arrange)
         else:
             items[-1] += token
             is_set &= token != ":"

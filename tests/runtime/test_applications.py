@@ -210,3 +210,33 @@ def test_a_released_name_spreads_by_frames_and_outlasts_a_change_of_members(epoc
                 if to in cores:
                     cores[to].receive(frame)
     assert cores[2].epoch == epoch + 1 and "{'c', 'a', 'b'}" in cores[2].description
+
+
+def weigh(names, me, **options):
+    return Core(Topics(topics=[{name: {"b": 1, "a": name} for name in names}]), me=me, processes=2, **options)
+
+
+@pytest.mark.parametrize("epoch", [1, 2])
+@pytest.mark.parametrize(("names", "has_handshake"), [("bca", False), ("bcadefghij", True)])
+def test_equal_dicts_are_the_same_parameter_in_any_order(names, has_handshake, epoch):
+    one, two = weigh(names, 1, epoch=epoch), weigh(names[::-1], 2, epoch=epoch, stored={})
+    assert "[{'b': {'b': 1, 'a': 'b'}, 'c'" in one.description  # releases up to 0.13 accept no other order
+    assert not has_handshake or (two.accepts(one.description) and one.accepts(two.description))
+    one.send(b"hello")
+    delivered, records = [], {}
+    for now in range(4):
+        one.tick(now)
+        two.tick(now)
+        for _, frame in one.take_output().frames:
+            two.receive(frame)
+        output = two.take_output()
+        delivered += [delivery.payload for delivery in output.deliveries]
+        records |= output.changes
+        for _, frame in output.frames:
+            one.receive(frame)
+    assert delivered == [b"hello"]
+    stored = {key: value for key, value in records.items() if value is not None}
+    assert weigh(sorted(names), 2, epoch=epoch, stored=stored).description == two.description
+    assert not two.accepts(weigh(names[1:], 1, epoch=epoch).description)
+    with pytest.raises(StorageError):
+        weigh(names[1:], 2, epoch=epoch, stored=stored)
