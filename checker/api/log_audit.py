@@ -49,11 +49,11 @@ if TYPE_CHECKING:
 LogFormat = Literal["NDJSON", "JSON", "CSV", "logfmt", "sentences", "clocks", "OpenTelemetry", "Jaeger", "Zipkin"]
 Attempt = Literal["first", "last", "successful"]
 LOG_FORMATS = get_args(LogFormat)
-EventOrder = Literal["lines", "time"]
+EventOrder = Literal["lines", "time", "merge"]
 Thousands = Literal[",", "."]
 READING_OPTIONS = (
     "send", "receive", "deliver", "other", "fields", "format", "order", "parser", "delimiter", "together", "attempt",
-    "skew",
+    "skew", "separate",
 )  # fmt: skip
 """The options that a suggested command repeats."""
 MAX_FOLLOWED_LINES = 1000
@@ -128,7 +128,10 @@ class AuditOptions(SparkOptions):
         section=Section.READING,
     )
     order: EventOrder | None = option(
-        None, "The order of a process's events.  [default: lines]", get_args(EventOrder), section=Section.READING
+        None,
+        "The order of a process's events; merge interleaves the lines of several files by time.  [default: lines]",
+        get_args(EventOrder),
+        section=Section.READING,
     )
     out: str | Path | None = option(
         None,
@@ -152,6 +155,7 @@ class AuditOptions(SparkOptions):
     together: str | None = option(
         None, "The execution for all events, of any log, that name none.", metavar="NAME", section=Section.READING
     )
+    separate: bool = option(False, "The logs are separate runs, even if they could be one.", section=Section.READING)
     diagrams: int = option(5, "Diagrams of an execution in --out, at most (0 to 100).", Integer(0, 100), "N")
     html: str | Path | None = option(
         None,
@@ -181,6 +185,10 @@ class AuditOptions(SparkOptions):
             raise UsageError("--model replays the order of all messages; leave out --key or --model")
         if (self.readings or self.settings) and not self.model:
             raise UsageError("--reading and --set are about the model of --model, which is not given")
+        if self.together and self.separate:
+            raise UsageError("--together and --separate contradict each other; leave out one")
+        if self.follow and self.order == "merge":
+            raise UsageError("--order merge is for several files, and --follow reads one log")
         if self.delimiter and not self.parser:
             raise UsageError("--delimiter is about the expression of --parser, which is not given")
         ignores_failures = self.sequence and set(self.fields) == {"status="}  # the one --field that suits --parser
@@ -200,7 +208,9 @@ class AuditOptions(SparkOptions):
             for name in ("out", "html", "model", "master", "spark", "order"):
                 if getattr(self, name) and not (name == "order" and (self.key or self.sequence)):
                     raise UsageError(f"--{name} needs the whole log; leave out --follow or --{name}")
-            refuse_options(self, ("verbose", "parse_limit", "memory"), "is for an audit of a whole log, not --follow")
+            refuse_options(
+                self, ("verbose", "parse_limit", "memory", "separate"), "is for an audit of a whole log, not --follow"
+            )
         else:
             refuse_options(self, ["window"], "needs --follow")
         if self.sequence:
@@ -271,7 +281,15 @@ class AuditOptions(SparkOptions):
         )
         # One reader takes all three formats of spans.
         format = "OpenTelemetry" if self.format in ("Jaeger", "Zipkin") else self.format
-        return ReadOptions(parser, self.parse_limit, self.together, fields=fields, words=vocabulary, format=format)
+        return ReadOptions(
+            parser,
+            self.parse_limit,
+            self.together,
+            fields=fields,
+            words=vocabulary,
+            format=format,
+            separate=self.separate,
+        )
 
     def _parse_words(self) -> dict[str, int]:
         """Return the kind of event, as an index into KIND_NAMES, for each word that the user has named."""
@@ -308,15 +326,20 @@ class AuditOptions(SparkOptions):
         named = [pair.removeprefix("key=") for pair in self.fields if pair.startswith("key=")]
         return OrderRules(self.key or next(iter(named), None) or None, self.attempt, float(self.skew), self.order)
 
-    def format_command(self) -> str:
-        """Return the command that reads the same logs in the same way."""
+    def format_command(self, *further: str) -> str:
+        """Return the command that reads the same logs in the same way, with any `further` options of these names."""
         words = ["precede", "audit", *self.logs]
         of_sequences = ("sequence", "key", "gaps", "allow_repeats", "thousands", "master", "follow", "window")
-        for name in dict.fromkeys((*(of_sequences if self.sequence else ()), *READING_OPTIONS)):
+        for name in dict.fromkeys((*(of_sequences if self.sequence else ()), *further, *READING_OPTIONS)):
             if (value := getattr(self, name)) != getattr(AuditOptions, name):
                 for one in value if isinstance(value, tuple) else [value]:
                     words += [flag_of(self, name)] if one is True else [flag_of(self, name), str(one)]
         return format_command(*words)
+
+    def restate(self, **changes: Any) -> str:
+        """Return the command that checks the same, with some options changed."""
+        of_model = ("model", "readings", "settings") if isinstance(self.model, str) else ()
+        return replace(self, **changes).format_command("key", "master", *of_model)
 
     def apply_variant(self, variant: Variant) -> Setup:
         """Return the setup of an audit with --sequence whose options differ so from these. Raises UsageError."""
@@ -369,7 +392,9 @@ def run_audit(
             rules = options.build_sequence_rules()
             cluster = Cluster(options.master, options.memory, options.spark, options.frame)
             outcome = audit_sequences(paths, read_options, rules, text_callback(progress), cluster)
-            return SequenceResult(outcome, options.format_command(), find_alternative(outcome, options.apply_variant))
+            alternative = find_alternative(outcome, options.apply_variant)
+            readings = outcome.choice.list_readings(options.restate) if outcome.choice else []
+            return SequenceResult(outcome, options.format_command(), alternative, readings)
         request = runner.AuditRequest(
             paths=paths,
             read_options=read_options,
@@ -380,6 +405,7 @@ def run_audit(
             traces=runner.MAX_TRACES if options.html else runs,
             needs_costs=bool(needs_json or options.verbose or options.html or out),
             command=options.format_command(),
+            restate=options.restate,
             master=options.master,
             memory=options.memory,
             spark=options.spark,
@@ -451,6 +477,7 @@ def audit(
     delimiter: str | None = None,
     parse_limit: float = AuditOptions.parse_limit,
     together: str | None = None,
+    separate: bool = False,
     diagrams: int = AuditOptions.diagrams,
     html: str | Path | None = None,
     master: str | None = None,

@@ -97,3 +97,14 @@ def pair_keys(first: Array, second: Array) -> Array:
 def distinct_pairs(first: Array, second: Array) -> tuple[Array, Array]:
     """Return such pairs sorted and without repeats, again as two arrays."""
     return np.divmod(np.sort(pc.unique(pair_keys(first, second)).to_numpy()), 1 << 32)
+
+
+def accumulate_maxima(values: Array, group: Array, place: Array) -> Array:
+    """Return for each value the greatest of its `group` up to its `place`. NaN counts as the least value."""
+    order = np.lexsort((place, group))
+    distinct, ranks = np.unique(np.where(np.isnan(values), -np.inf, values)[order], return_inverse=True)
+    # Each group's ranks are lifted above those of the group before, so that one running maximum serves all.
+    lift = np.cumsum(np.diff(group[order], prepend=0) != 0) * len(distinct)
+    maxima = np.empty(len(values))
+    maxima[order] = distinct[np.maximum.accumulate(ranks + lift) - lift]
+    return maxima

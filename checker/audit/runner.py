@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain
 from operator import methodcaller
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -25,9 +26,13 @@ from precede.checker.core.loading.user_files import UserFiles, record_user_files
 from precede.checker.runtime.step_records import locate_steps
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
 from precede.checker.spark.storage import StoragePath
+from precede.checker.support.verdicts import Verdict
 from precede.checker.support.version import TOOL
+from .distributed.datasets import Block, Streams, merge_blocks
 from .execution import dictionary_encode
 from .execution_audit import LOCAL_ENGINE, LONG_LOG_EVENTS, AuditOptions, AuditOutcome, audit
+from .file_readings import Events, FileReadings, RowBatches
+from .file_relations import Query, compare_outlines, outline_events
 from .handlers.handler_order import OrderRules
 from .matching.message_ids import replace_column
 from .on_spark.cluster import Cluster
@@ -36,9 +41,9 @@ from .output.report import build_json_report
 from .output.store import AuditStore
 from .readers.detection import CLOCKS, SHIVIZ, TRACE
 from .readers.read_stats import STATS_COLUMNS, LogSurvey
-from .readers.rotation import order_logs
-from .readers.row_order import choose_row_order
+from .readers.row_order import arrange_logs, choose_row_order
 from .readers.sources import Log, ReadOptions, count_logs, detect_logs, read_all, read_spans
+from .readings import Restate
 from .reasons import choose_reasons
 from .replay.conformance import ModelChoice, load_replayable_model, require_replayable
 from .replay.step_files import has_dependencies
@@ -74,10 +79,7 @@ class AuditRequest:
     """The Spark DataFrame to audit. The only path is then a sample of its rows."""
     needs_costs: bool = True
     """Whether to compute the bytes that ordering algorithms would add. That can take longer than all the rest."""
-
-
-RowBatches = Iterator[list[dict[str, Any]]]
-"""Batches of `PARTS` rows."""
+    restate: Restate = field(default=lambda **changes: AuditOutcome.command)
 
 
 def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOutcome:
@@ -90,15 +92,16 @@ def _run_audit(request: AuditRequest, user_files: UserFiles, progress: Callable[
     if request.algorithm:
         load_replayable_model.cache_clear()  # its file may have changed since an earlier audit in this process
         load_replayable_model(request.algorithm)
-    logs = order_logs(detect_logs(request.paths, request.read_options), request.read_options, request.rules.order)
+    logs = arrange_logs(detect_logs(request.paths, request.read_options), request.read_options, request.rules.order)
     if request.algorithm:
         require_replayable(request.algorithm, _find_logs_with_steps(request, logs))
     cluster = Cluster(request.master, request.memory, request.spark, request.frame)
     cluster.require_order(logs, request.rules.order)
-    order, has_row_order = choose_row_order(logs, request.read_options, request.rules.order)
+    order, has_row_order, merges = choose_row_order(logs, request.read_options, request.rules.order)
     has_row_order &= cluster.has_row_order(logs, order)
-    request = replace(request, rules=request.rules._replace(order=order, has_row_order=has_row_order))
-    result, store = cluster.run(logs, request.read_options, partial(_audit_logs, request, logs, user_files, progress))
+    rules = request.rules._replace(order=order, has_row_order=has_row_order, merges=merges)
+    audit_logs = partial(_audit_logs, request, rules, logs, user_files, progress)
+    result, store = cluster.run(logs, request.read_options, audit_logs)
     if store:
         result.notes[:0] = store.notes
         store.finish(build_json_report(result), request.diagrams)
@@ -106,14 +109,16 @@ def _run_audit(request: AuditRequest, user_files: UserFiles, progress: Callable[
 
 
 def _audit_logs(
-    request: AuditRequest, logs: list[Log], user_files: UserFiles, progress: Callable[[str], None],
+    request: AuditRequest, rules: OrderRules, logs: list[Log], user_files: UserFiles, progress: Callable[[str], None],
     cluster: Cluster | None,
 ) -> tuple[AuditOutcome, AuditStore | None]:  # fmt: skip
     """Audit the logs on a cluster, or else in this process. Return the result, and the folder of --out."""
     # Spark reads spans (OpenTelemetry's traces) itself. Here, all their files are read together, before the others.
     if cluster is None:
         logs = read_spans(list(logs), request.read_options)
-    store = _open_store(request, logs, user_files)
+    # A stored audit records the order that its folders imply, unless the user has given one.
+    is_implied = not request.rules.order and any(log.table and log.inside for log in logs)
+    store = _open_store(replace(request, rules=rules) if is_implied else request, logs, user_files)
     done = store.finished_executions() if store else set()
     survey = LogSurvey(logs, request.read_options)
     options = AuditOptions(
@@ -121,27 +126,42 @@ def _audit_logs(
         diagrams=max(request.diagrams if request.out else 0, request.traces),
         is_stored=bool(request.out),
         words=request.read_options.words,
-        rules=request.rules,
+        rules=rules,
         algorithm=request.algorithm,
         needs_costs=request.needs_costs,
         logs_with_steps=_find_logs_with_steps(request, logs),
     )
+    opened: AbstractContextManager[tuple[Events, AuditOptions]]
     if cluster:
-        from .on_spark.job import audit_on_spark
+        from .on_spark.job import open_events
 
-        engine, batches = f"Spark on {cluster.address}", audit_on_spark(survey, options, done, cluster, progress)
+        engine, opened = f"Spark on {cluster.address}", open_events(survey, options, cluster, progress)
     else:
-        engine, batches = LOCAL_ENGINE, _audit_locally(survey, options, done, progress)
+        engine, opened = LOCAL_ENGINE, nullcontext(_read_locally(survey, options, progress))
     result = AuditOutcome(
         engine=engine,
         uses_spark=cluster is not None,
         resumed=len(done),
-        rules=request.rules,
+        rules=rules,
         command=request.command,
         evidence=Evidence(request.rules.key, count_logs(logs)),
         notes=request.read_options.notes,
         unread=request.read_options.unread,
     )
+    with opened as (events, options):
+        readings = FileReadings(events, survey, options, request.rules.order)
+        _add_up(result, readings.audit(done), request, survey, store)
+        if choice := readings.compare(result):
+            result.doubts.insert(len(result.doubts) if result.verdict == Verdict.INCOMPLETE else 0, choice.reason)
+            result.readings, result.traces, result.deviation = choice.list_readings(request.restate), {}, None
+    return result, store
+
+
+def _add_up(
+    result: AuditOutcome, batches: RowBatches, request: AuditRequest, survey: LogSurvey, store: AuditStore | None
+) -> None:
+    """Complete `result` with the audited executions, and with those that the `store` already has."""
+    logs = survey.logs
     if store:
         for rows in batches:
             store.add(rows)
@@ -153,12 +173,11 @@ def _audit_logs(
     reasons = totals.finish()
     named_after_logs = {survey.joined.get(log.default, log.default) for log in logs if log.format != TRACE}
     result.separate_logs = len(executions & named_after_logs)
-    result.logs = [stats.as_json(options.files[stats.log.number]) for stats in survey.stats]
+    result.logs = [stats.as_json(survey.options.name(stats.log.path)) for stats in survey.stats]
     if not request.rules.key and any(stats.keys for stats in survey.stats):  # the readers have guessed a key
         result.key_field = next((name for log in survey.logs for name in log.form.layout.fields.get("key", ())), None)
     result.doubts = choose_reasons(result, survey, reasons)
     result.has_semantic_order = any(has_dependencies(log.path) for log in logs if isinstance(log.path, Path))
-    return result, store
 
 
 def _open_store(request: AuditRequest, logs: Sequence[Log], user_files: UserFiles) -> AuditStore | None:
@@ -183,6 +202,7 @@ def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any
         "words": dict(request.read_options.words.custom),
         "order": request.rules.order,
         "attempt": request.rules.attempt != "successful" and request.rules.attempt,
+        "separate": request.read_options.separate,
         "skew": request.rules.skew,
         "model": request.algorithm and model_digest(load_replayable_model(request.algorithm).model),
         "steps": [[stat.st_size, stat.st_mtime_ns] for stat in steps],
@@ -213,18 +233,45 @@ def _describe_log(log: Log) -> dict[str, Any]:
     return {"path": str(log.place.absolute()), "bytes": stat.st_size, "changed": stat.st_mtime_ns, "read_as": format}
 
 
-def _audit_locally(
-    survey: LogSurvey, options: AuditOptions, done: set[str], progress: Callable[[str], None]
-) -> RowBatches:
-    """Read all logs in this process, audit the executions not in `done`, and yield their results in batches."""
+def _read_locally(
+    survey: LogSurvey, options: AuditOptions, progress: Callable[[str], None]
+) -> tuple[Events, AuditOptions]:
+    """Read all logs in this process, and fill in `survey`. Also return the options with what that has shown."""
     table = read_all(survey.logs, survey.options, progress)
     options = options._replace(partly_read=survey.count(table.select(STATS_COLUMNS).to_batches()))
     if any(stats.skipped.count for stats in survey.stats):
         table = table.filter(pc.not_equal(table["kind"], IGNORED))
-    if survey.joined:  # files that each hold one process of the same run form one execution
-        indices = pc.index_in(table["execution"], pa.array(list(survey.joined)))
-        names = pc.coalesce(pc.take(list(survey.joined.values()), indices), table["execution"])
-        table = replace_column(table, "execution", names)
+    return _LocalEvents(table, progress), options
+
+
+class _LocalEvents(NamedTuple):
+    """Implements `file_readings.Events`, which describes the methods."""
+
+    table: pa.Table
+    progress: Callable[[str], None]
+
+    def relate(self, query: Query) -> Streams:
+        outlines = merge_blocks(outline_events(query, 1, Block("rows", 0, self.table)))
+        return merge_blocks(compare_outlines(0, outlines))
+
+    def rewrite(self, change: Callable[[pa.Table], pa.Table]) -> Events:
+        table = change(self.table)
+        is_sorted = (np.diff(table["file"].to_numpy()) >= 0).all()
+        return self._replace(table=table if is_sorted else table.sort_by("file"))
+
+    def audit(self, joined: Mapping[str, str], options: AuditOptions, done: set[str]) -> RowBatches:
+        table = self.table
+        if joined:
+            indices = pc.index_in(table["execution"], pa.array(list(joined)))
+            names = pc.coalesce(pc.take(list(joined.values()), indices), table["execution"])
+            table = replace_column(table, "execution", names)
+        return _audit_locally(table, options, done, self.progress)
+
+
+def _audit_locally(
+    table: pa.Table, options: AuditOptions, done: set[str], progress: Callable[[str], None]
+) -> RowBatches:
+    """Audit the executions not in `done`, and yield their results in batches."""
     rows: list[dict[str, Any]] = []
     events = 0
     groups = list(group_by_execution(table))

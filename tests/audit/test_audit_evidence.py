@@ -173,7 +173,7 @@ def test_another_execution_does_not_make_up_for_hidden_pairs(tmp_path):
     hidden = write_log(tmp_path, LOGS_BY_CAUSE["distinct-keys"][0], "hidden.ndjson")
     short = write_log(tmp_path, LOGS_BY_CAUSE["different-consumers"][0], "short.ndjson")
     assert "in hidden.ndjson, no two messages" in precede.audit([good, hidden], key="k").as_json()["answer"]
-    result = precede.audit([good, short])
+    result = precede.audit([good, short], separate=True)
     assert result.holds and "; not compared: 1 execution without an ordered pair; 2 logs" in result.as_json()["answer"]
 
 

@@ -197,7 +197,7 @@ def test_the_status_lines_of_a_console_consumer_are_no_unread_records(tmp_path, 
 
 def test_the_order_between_files_must_be_given_if_it_matters(tmp_path):
     old = write_csv(tmp_path, "key,version,time a,1,10 a,2,20", "old.csv")
-    new = write_csv(tmp_path, "key,version,time a,3,30", "new.csv")
+    new = write_csv(tmp_path, "key,version,time a,3,30", "recent.csv")
     codes = [precede.audit([new, old], sequence="version", order=order).exit_code for order in (None, "lines", "time")]
     assert codes == [3, 12, 0] and precede.audit([old, new], sequence="version").holds
 

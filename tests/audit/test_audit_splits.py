@@ -124,7 +124,7 @@ def test_the_splits_of_a_log_have_its_events_and_line_numbers(tmp_path, monkeypa
 
 def test_a_file_that_was_not_read_is_named_under_the_verdict(tmp_path, capsys):
     shutil.copy(GOOD, tmp_path)
-    (tmp_path / "node2").write_bytes(bytes(range(256)))
+    (tmp_path / "node2.png").write_bytes(bytes(range(256)))
     assert run(["audit", str(tmp_path)]) == 0
     verdict, below = capsys.readouterr().out.splitlines()[:2]
     assert verdict.startswith("holds") and below.startswith("not read: ") and "node2" in below

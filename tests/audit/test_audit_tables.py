@@ -23,7 +23,6 @@ from tests.common.support.partitioned_audits import assert_same_in_partitions
 
 CASES = Path(__file__).parents[1] / "cases" / "tables"
 BY_TIME = {"sequence": "offset", "order": "time"}
-NOT_JOINED = "2 logs were taken as separate runs and not compared with each other (--together NAME joins them)"
 
 
 def build_rows(offsets, start=0):
@@ -70,12 +69,6 @@ def test_small_tables(pattern, options, start):
     assert answer(sorted(CASES.glob(pattern)), **options).startswith(start)
 
 
-def test_named_files_and_separate_logs_stay_executions_of_their_own(tmp_path):
-    parts = sorted(CASES.glob("parts/*.csv"))
-    runs = write(tmp_path, {f"seed={n}/run.log": part.read_text() for n, part in enumerate(parts)})
-    assert [len(precede.audit(logs).as_json()["executions"]) for logs in (parts, runs, CASES / "parts")] == [2, 2, 1]
-
-
 @pytest.mark.parametrize("name", ["_temporary/0/part-00001.parquet", "part-00001.parquet._COPYING_", ".part-1.parquet"])
 def test_temporary_files_are_left_out_with_a_note(tmp_path, name):
     report = precede.audit(write(tmp_path, TWO_PARTS | {name: SECOND}), **BY_TIME).as_json()
@@ -117,28 +110,12 @@ def test_times_without_a_date_order_no_parts(tmp_path):
 
 @pytest.mark.parametrize(
     ("name", "first", "exit_code"),
-    [("data_{}.parquet", 0, 12), ("part-{}.csv", 0, 12), ("part-{}.csv", 1, 0), ("seed={}/events.csv", 0, 0)],
+    [("data_{}.parquet", 0, 12), ("part-{}.csv", 0, 12), ("part-{}.csv", 1, 3), ("seed={}/events.csv", 0, 3)],
 )
 def test_the_parts_of_duckdb_and_arrow_are_told_from_separate_runs(tmp_path, name, first, exit_code):
     parts = enumerate(sorted(CASES.glob("parts/*.csv")), first)
     write(tmp_path, {name.format(number): csv.read_csv(part) for number, part in parts})
     assert precede.audit(tmp_path).exit_code == exit_code
-
-
-def test_the_verdict_says_that_plain_folders_of_parts_were_not_joined(tmp_path):
-    parts = enumerate(sorted(CASES.glob("parts/*.csv")))
-    write(tmp_path, {f"{number}/part-0.parquet": csv.read_csv(part) for number, part in parts})
-    assert precede.audit(tmp_path).json["restrictions"] == [NOT_JOINED]
-    assert precede.audit(tmp_path, together="all", order="time").exit_code == 12
-
-
-@pytest.mark.parametrize("name", ["data_{}.csv", "data_{}.json", "export{}.parquet", "{}/rows.csv"])
-def test_the_verdict_says_that_files_of_any_name_were_not_joined(tmp_path, name):
-    parts = {name.format(n): csv.read_csv(part) for n, part in enumerate(sorted(CASES.glob("parts/*.csv")))}
-    for logs in write(tmp_path, parts), [tmp_path / name for name in parts]:
-        assert answer(logs).endswith(f"3 ordered pairs compared; {NOT_JOINED}")
-    assert "give --order time" in answer(tmp_path, together="all")
-    assert precede.audit(tmp_path, together="all", order="time").exit_code == 12
 
 
 def test_files_whose_rows_name_their_runs_need_no_joining(tmp_path):
@@ -160,7 +137,7 @@ def test_shuffled_rows_with_coarse_times_are_violated_only_by_their_times(tmp_pa
     events[16]["time"] += 2 * is_faulty
     random.Random(0).shuffle(events)
     write(tmp_path, {f"part-0000{n}.json": pa.Table.from_pylist(events[n::2]) for n in (0, 1)})
-    assert precede.audit(tmp_path).exit_code == (12 if is_faulty else 3)
+    assert precede.audit(tmp_path, order="time").exit_code == (12 if is_faulty else 3)
     assert not assert_same_in_partitions(tmp_path, 10, has_row_order=False).refusals
 
 
@@ -195,10 +172,11 @@ def test_a_table_that_was_only_appended_to_is_audited_if_it_has_just_those_files
 )
 def test_a_table_that_may_have_dead_files_gets_no_verdict(tmp_path, format, data, log):
     table = write(tmp_path / "t", {f"{data}/{name}": rows for name, rows in TWO_PARTS.items()} | log)
-    for named in (tmp_path, table, table / data, table / next(iter(log))):
+    for named in (tmp_path, table, table / data, table / next(iter(log)), sorted(table.glob("*/*.parquet"))):
         with pytest.raises(EnvironmentProblem) as refusal:
             precede.audit(named, **BY_TIME)
         assert f"precede.audit(spark.read.load('file://{table}', format={format!r})" in str(refusal.value)
+        assert f":{format}-spark" in str(refusal.value) and "order=" not in str(refusal.value)
 
 
 @pytest.mark.parametrize(("suffix", "module"), [("gz", gzip), ("bz2", bz2), ("xz", lzma)])
@@ -217,9 +195,10 @@ def test_a_compressed_log_is_read_or_makes_the_audit_incomplete(tmp_path, suffix
         ("part-00001.json.zst", pa.compress(to_lines(FAULTY), "zstd", asbytes=True), "compressed with Zstandard"),
         ("part-00001.json.snappy", b"\0\0\0\x09\0\0\0\x0b", "a compression that Python cannot read"),
         ("part-00001.csv", "1770000000,4\n1770000001,6\n", "CSV without a header"),
+        ("node2", bytes(range(256)), "node2"),
         ("app.log-20260201", b"\0\1\2\3" * 9, "app.log-20260201"),
     ],
-    ids=["zst", "snappy", "headerless", "binary"],
+    ids=["zst", "snappy", "headerless", "any name", "binary"],
 )
 def test_an_unread_log_makes_the_audit_incomplete(tmp_path, monkeypatch, name, content, cause):
     monkeypatch.setitem(sys.modules, "compression.zstd", None)
@@ -300,7 +279,8 @@ def test_a_file_the_folders_that_spark_writes_and_a_dataframe_agree(spark, tmp_p
     audits = [{"key": "key"}, {"sequence": "offset", "key": "key"}, {"sequence": "value.version", "key": "customer"}]
     for options in audits:
         for log in tmp_path.iterdir():
-            assert precede.audit(log, **options).exit_code == exit_code, (log, answer(log, **options))
+            assert precede.audit(log, **options).exit_code in (exit_code, 3)  # Spark has shuffled the rows
+            assert precede.audit(log, order="time", **options).exit_code == exit_code, log
     for options in (audits[0], audits[seed]):  # each takes Spark some seconds
         assert precede.audit(frame, order="time", **options).exit_code == exit_code
 
@@ -338,4 +318,6 @@ def test_the_printed_line_audits_the_live_files_of_a_sink(spark, tmp_path):
     with pytest.raises(EnvironmentProblem) as refusal:
         precede.audit(sink, **BY_TIME)
     line = str(refusal.value).partition("as a DataFrame: ")[2]
-    assert eval(line, {"precede": precede, "spark": spark}).exit_code == 0
+    with pytest.raises(UsageError, match='have no order; give order="time"'):
+        eval(line, {"precede": precede, "spark": spark})
+    assert eval(f"{line[:-1]}, order='time')", {"precede": precede, "spark": spark}).exit_code == 0

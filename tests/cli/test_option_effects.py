@@ -113,6 +113,7 @@ NO_SUCH_MODEL = {"--model": "clocks.py:Nothing"}
 NULL = "null --sends 2 --property CausalOrder"
 SHORT = "--processes 3 --warmup 2 --measured 5"
 NO_PARSER = {"--parse-limit": "this log needs no regular expression; a mode of its own tries it"}
+ONE_RUN = {"--separate": "a single log is one execution anyway"}
 ONE_LOG = {"--together": "a single log is one execution anyway"}
 NO_REPLICAS = {"--skew": "this log has no replicas; a mode of its own tries it"}
 DIFFERENCES = {"--differences": "it is the default without --verbose"}
@@ -194,7 +195,7 @@ SLOW_MODES = [
     Mode(
         "audit log.csv --sequence offset",
         {"--sequence": "time"},
-        NO_SPARK | NO_PARSER | NO_DIAGRAM | ONE_LOG | NO_THOUSANDS,
+        NO_SPARK | NO_PARSER | NO_DIAGRAM | ONE_LOG | ONE_RUN | NO_THOUSANDS,
     ),
     Mode("audit log.csv --sequence time --follow --key account", only=("--window",)),
     Mode(

@@ -34,6 +34,7 @@ class OrderRules(NamedTuple):
     skew: float = 0.0  # in seconds
     order: str | None = None  # what orders the events of a process: "lines", "time", or None if both must agree
     has_row_order: bool = True  # whether lines order the events with equal times; the rows of a Spark DataFrame do not
+    merges: bool = False  # with the order "time": whether each file keeps the order of its lines
 
 
 class Pairs(NamedTuple):

@@ -91,10 +91,10 @@ class Cluster(NamedTuple):
         require_rows(logs, "the DataFrame")
         if has_own_order(log):
             return
-        if order is None:
+        if order in (None, "merge"):
             raise UsageError(
                 'the rows of a Spark DataFrame have no order; give order="time" if a column says when each event '
-                'happened, or sort the DataFrame and give order="lines"'
+                'was logged, or sort the DataFrame and give order="lines"'
             )
         if order == "time" and not log.form.layout.sampled_fields("time"):
             raise UsageError('order="time": the DataFrame has no column of times; name it with field={"time": NAME}')

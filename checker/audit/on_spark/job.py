@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import gc
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
-from typing import Any
+from typing import NamedTuple
 
+import pyarrow as pa
 from py4j.protocol import Py4JError  # type: ignore[import-untyped]
 from pyspark.errors import PySparkException
 
@@ -18,10 +19,13 @@ from precede.checker.spark.same_files import FileDigest, digest_file
 from precede.checker.spark.session import dataframe_session
 from precede.checker.spark.shipping import has_remote_workers
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from ..distributed.datasets import Block, Dataset
+from ..distributed.datasets import Block, Dataset, Streams, merge_blocks
+from ..distributed.partitioning import count_partitions
 from ..distributed.spans.interpretation import interpret_parsed
 from ..distributed.spans.parsing import SpanParser
 from ..execution_audit import AuditOptions
+from ..file_readings import Events, RowBatches
+from ..file_relations import Query, compare_outlines, outline_events
 from ..readers.detection import SPANS
 from ..readers.read_stats import LogSurvey
 from ..readers.sources import Log, ReadOptions, no_logs_error
@@ -95,10 +99,11 @@ def _find_error_class(error: Exception) -> type[UsageError | EnvironmentProblem]
     return EnvironmentProblem
 
 
-def audit_on_spark(
-    survey: LogSurvey, options: AuditOptions, done: set[str], cluster: Cluster, progress: Callable[[str], None]
-) -> Iterator[list[dict[str, Any]]]:
-    """Fill in `survey`, audit the executions not in `done`, and yield batches of `PARTS` rows.
+@contextmanager
+def open_events(
+    survey: LogSurvey, options: AuditOptions, cluster: Cluster, progress: Callable[[str], None]
+) -> Iterator[tuple[Events, AuditOptions]]:
+    """Fill in `survey`, and provide the parsed logs, with the options that the executors need.
 
     Raises EnvironmentProblem or UsageError.
     """
@@ -109,7 +114,35 @@ def audit_on_spark(
             options = options._replace(algorithm=options.algorithm.pack(is_remote=is_remote), step_files=step_files)
         events, reports = _parse(context, survey)
         options = options._replace(partly_read=survey.adopt(sum_statistics(survey.logs, reports)))
-        yield from audit_executions(events, sum_executions(reports, survey.joined), options, done, progress)
+        yield _SparkEvents(events, reports, progress), options
+
+
+def audit_on_spark(
+    survey: LogSurvey, options: AuditOptions, done: set[str], cluster: Cluster, progress: Callable[[str], None]
+) -> RowBatches:
+    """Audit the executions not in `done` under one reading of the files. Earlier releases offered this function."""
+    with open_events(survey, options, cluster, progress) as (events, packed):
+        yield from events.audit(survey.joined, packed, done)
+
+
+class _SparkEvents(NamedTuple):
+    """Implements `file_readings.Events`, which describes the methods."""
+
+    blocks: Dataset
+    reports: list[Report]
+    progress: Callable[[str], None]
+
+    def relate(self, query: Query) -> Streams:
+        self.progress("Spark compares the files")
+        partitions = count_partitions(sum(report["statistics"]["messages"] for report in self.reports))
+        outlines = self.blocks.map(partial(outline_events, query, partitions))
+        return merge_blocks(outlines.reduce(compare_outlines, partitions).collect())
+
+    def rewrite(self, change: Callable[[pa.Table], pa.Table]) -> Events:
+        return self._replace(blocks=self.blocks.map(lambda block: [block._replace(table=change(block.table))]))
+
+    def audit(self, joined: Mapping[str, str], options: AuditOptions, done: set[str]) -> RowBatches:
+        return audit_executions(self.blocks, sum_executions(self.reports, joined), options, done, self.progress)
 
 
 def _digest_step_files(options: AuditOptions) -> list[FileDigest]:

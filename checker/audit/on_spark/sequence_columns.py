@@ -28,6 +28,7 @@ from pyspark.sql import Column, DataFrame
 from pyspark.sql import functions as F
 
 from precede.checker.spark.session import collect_as_arrow
+from ..distributed.datasets import set_columns
 from ..readers.failure_fields import build_success_pattern, has_known_outcomes
 from ..readers.fields import FieldLayout, FolderFields, is_partition
 from ..readers.message_fields import IDENTITY_MEANINGS
@@ -100,6 +101,8 @@ def read_plain_rows(context: Context, survey: LogSurvey) -> PlainRows | None:
     events = _normalise(combinations, [name for name in shared if name in fields.columns], layout)
     if pc.any(pc.match_substring_regex(events["message"], "[/:]")).as_py():  # positions of several parts, as MySQL's
         return None
+    defaults = pa.array([log.default for log in logs]).take(events["file"])
+    events = set_columns(events, execution=pc.if_else(pc.equal(events["execution"], ""), defaults, events["execution"]))
     survey.adopt(_survey(logs, rows, combinations.select(by), events, combinations))
     return PlainRows(rows, combinations.select([*by, "count"]), events)
 

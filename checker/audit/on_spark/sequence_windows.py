@@ -58,6 +58,10 @@ def check_records(records: Records, rules: SequenceRules, caches: Caches) -> Seq
     counts = SequenceCounts(records.compared, left_out=records.left_out, first_unusable=records.first_unusable)
     # Without an order of the rows, equal times are taken in the most favourable order, and reported.
     by_time = ["time"] if rules.has_row_order else ["time", "position"]
+    if rules.merges:
+        so_far = Window.partitionBy("file", *rules.group_columns).orderBy(*records.place)
+        maxima = {"time": F.max("time").over(so_far), "reached": F.max("position").over(so_far)}
+        records, by_time = records._replace(frame=caches.keep(records.frame.withColumns(maxima))), list(maxima)
     order = [*by_time, *records.place] if rules.order == "time" else [*records.place]
     size = records.compared + records.left_out["keyless"]
     usable = SparkRows(records.frame, size, order, records.place, records.labels, caches)

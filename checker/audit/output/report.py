@@ -30,6 +30,7 @@ from ..order.evidence import Evidence
 from ..readers.detection import CLOCKS, SHIVIZ, SPANS
 from ..readers.fields import STATEMENT, STATEMENT_KIND
 from ..readers.read_stats import LineTally, format_word_lines
+from ..readings import format_readings
 from ..replay.findings import FOLLOWS, UNDECIDED
 from ..tables import format_option, list_some, shorten
 from .document_types import ExecutionDocument, Json, Location
@@ -114,6 +115,7 @@ def build_json_report(result: AuditOutcome) -> Json:
         answer=format_headline(result),
         restrictions=list_restrictions(result),
         doubts=result.doubts,
+        readings=result.readings,
         engine=result.engine,
         verdicts=result.verdicts,
         executions_total=result.executions,
@@ -134,6 +136,8 @@ def build_json_report(result: AuditOutcome) -> Json:
 
 def _find_execution_outcome(document: ExecutionDocument, result: AuditOutcome) -> Verdict:
     """Return the verdict on one execution. A doubt about the logs may concern any of them, so then none holds."""
+    if result.readings:
+        return Verdict.INCOMPLETE
     replay = document["model"] or {"verdict": FOLLOWS}
     if document["verdict"] in ("none", "fifo", "race") or replay["verdict"] not in (FOLLOWS, UNDECIDED):
         return Verdict.VIOLATED
@@ -314,6 +318,7 @@ def _report_lines(result: AuditOutcome, verbose: bool) -> Iterator[Text]:
     label = "also" if result.exit_code == INCOMPLETE else "not fully checked"  # only the headline has a verdict
     for reason in list_further_reasons(result)[:MAX_SHOWN]:
         yield Text(printable(f"{label}: {reason}"), style="yellow")
+    yield from map(Text, format_readings(result.readings))
     headline_has_command = result.exit_code != VIOLATED and _find_key_finding(result) is not None
     if result.key_field and not headline_has_command:
         yield Text(f"if only messages with the same key must be in order: {format_key_command(result)}")

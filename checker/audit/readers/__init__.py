@@ -2,7 +2,7 @@
 
 - `sources` finds the files and reads them (start here). `encodings` decodes lines, `detection` chooses the format,
   `folders`, `transaction_logs`, `part_files` and `row_order` are for tables in folders.
-  `rotation` orders other files, and `read_stats` counts how much was understood.
+  `rotation` orders other files, `date_order` their dates, and `read_stats` counts how much was understood.
 - `ndjson`, `line_formats`, `sentences`, `csv_tables`, `console_records`, `json_documents`, `clock_lines`, `shiviz`
   and `text_lines` parse lines into dicts, which `records` converts to the table. `parquet_logs` and `precede_traces`
   give tables directly.

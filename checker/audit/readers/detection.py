@@ -103,6 +103,8 @@ class ReadOptions:
     """The files that `notes` and `doubts` mention."""
     unread: list[str] = field(default_factory=list)
     """Why each file of `notes` was not read."""
+    separate: bool = False
+    """Whether the user has said that the logs are separate runs (--separate)."""
 
     def name(self, path: LogPath) -> str:
         """Return the name of a log in the report."""

@@ -34,6 +34,8 @@ COMPRESSIONS = {
 UNREAD_SUFFIXES = (".lz4", ".snappy", ".deflate")
 """Hadoop's other compressions, which have no first bytes of their own."""
 COMPRESSION_SUFFIXES = (".gz", ".gzip", ".bz2", ".xz", ".zst", ".zstd", *UNREAD_SUFFIXES)
+ARCHIVE = re.compile(rb"PK\x03\x04|7z\xbc\xaf|Rar!\x1a|.{257}ustar(?:\0|  \0)", re.DOTALL)
+"""Matches the first bytes of zip, 7z, RAR and tar."""
 STATUS_LINE = re.compile(
     r"% (?:Reached (?:end of|stop timestamp for) topic |Waiting for group rebalance|Auto-selecting Consumer mode"
     r"|Group \S+ rebalanced)[^{]*|%[0-7]\|[0-9.]+\|[A-Z0-9]+\|[^{]*"
@@ -94,6 +96,8 @@ def read_chunks(path: LogPath, max_stored: int | None = None, size: int | None =
     With `max_stored`, stop after the chunk that passes so many bytes of the file. Raises EnvironmentProblem.
     """
     with path.open("rb") as file, unpack(file, path) as source:
+        if ARCHIVE.match(source.peek(512)):
+            raise EnvironmentProblem(f"{path}: an archive; unpack it, or if it is a spreadsheet, save it as CSV")
         text = io.TextIOWrapper(source, detect_encoding(source.peek(64)), CP1252_FALLBACK)
         while piece := text.read(size or BLOCK_SIZE):
             if source is not file and source.tell() > BLOCK_SIZE + MAX_GZIP_RATIO * file.tell():

@@ -135,6 +135,7 @@ class FieldLayout:
     """For --sequence: the details in which sampled records with one position and ordering group differ."""
     folders: FolderFields = field(default_factory=FolderFields)
     lacks_resources: bool = False  # of spans; see `SpanFacts`
+    date_order: str | None = None  # whether the day or the month comes first; see `date_order`
 
     @property
     def names(self) -> list[str]:

@@ -1,7 +1,8 @@
 """List the files of folders as Spark does, and tell the part files of a table from separate logs.
 
 A *part file* holds some rows of a table. It is named as the writers of tables name theirs, such as `part-00000.csv`, or
-lies in a folder `name=value`, which gives all its rows that field.
+lies in a folder `name=value`, which gives all its rows that field. The same rules apply to the files that the user has
+named, since a shell's pattern may have done that.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from precede.checker.spark.remote_files import LogPath, RemoteFolder, to_pure_pa
 from precede.checker.support.errors import EnvironmentProblem
 from ..tables import list_some
 from .detection import ReadOptions, escape_name
-from .transaction_logs import refuse_piece_of_table, require_live_files
+from .transaction_logs import require_live_files
 
 SIDECAR = re.compile(r"\..*\.(crc|sw[a-p])|\.#.*|\.DS_Store|_(common_)?metadata|_SUCCESS", re.DOTALL)
 """Matches the names of files that Hadoop, macOS and editors keep beside the real ones."""
@@ -32,9 +33,7 @@ PART_NAME = re.compile(
 """Matches the start of the names that Spark and Hadoop, Flink, Hive, Arrow, Dask and DuckDB give to part files.
 One match makes parts of the files beside it. People write `part-1.csv` too, but only Arrow begins at 0."""
 TEXT_SUFFIXES = {".log", ".txt", ".out", ".md"}
-"""A folder `name=value` alone does not make such a file a part file. Experiments name their runs in that way too."""
-RUN_FOLDERS = ("seed=", "trial=")
-"""Nor does a folder that plainly names the run of an experiment."""
+"""A folder `name=value` alone does not make such a file a part file, so it shares no field layout with the others."""
 NULL_VALUE = "__HIVE_DEFAULT_PARTITION__"
 
 
@@ -60,59 +59,83 @@ def is_hidden(name: str) -> bool:
 
 def list_files(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -> list[FoundFile]:
     """Return the files to read, each once. Raises EnvironmentProblem."""
-    files: dict[LogPath, FoundFile] = {}
+    below: dict[LogPath, Sequence[str]] = {}  # the names that lead from a given folder to each file
     local_paths = [path for path in paths if isinstance(path, Path)]
     for path in paths:
-        refuse_piece_of_table(path, reading)
-        below: dict[LogPath, Sequence[str]]
+        found: dict[LogPath, Sequence[str]]
         if isinstance(path, RemoteFolder):
-            below = {file: str(file).removeprefix(path.url).strip("/").split("/") for file in path.files}
+            found = {file: str(file).removeprefix(path.url).strip("/").split("/") for file in path.files}
         elif isinstance(path, Path) and path.is_dir():
-            below = {file: file.parts[len(path.parts) :] for file in sorted(_walk(path, local_paths, reading))}
+            found = {file: file.parts[len(path.parts) :] for file in sorted(_walk(path, local_paths, reading))}
         else:
-            files[path] = FoundFile(path, is_inside=False)
+            if len(paths) == 1 or not _is_sidecar(path):
+                below[path] = ()
             continue
-        found = _select_files({file: names for file, names in below.items() if not _is_sidecar(file)}, reading)
-        if not found:
+        found = {file: names for file, names in found.items() if not _is_sidecar(file)}
+        if not found and not is_hidden(str(path).rpartition("/")[2]):
             raise EnvironmentProblem(f"{path}: a folder without logs")
-        for file in found:
-            files.setdefault(file.path, file)
-    return list(files.values())
-
-
-def _select_files(below: Mapping[LogPath, Sequence[str]], reading: ReadOptions) -> list[FoundFile]:
-    """Return the files of one folder that count, given the names that lead from it to each. Note the others."""
-    visible = {file: names for file, names in below.items() if not any(map(is_hidden, names))}
-    require_live_files(below, visible, reading)
-    places = {file: _find_table(file) for file in below}
-    parts = [file for file, names in visible.items() if _is_named_as_part(file, names)]
+        for file, names in found.items():
+            below[file] = min(names, below.get(file, names), key=len)
+    places = {file: find_table(file) for file in below}
+    files = _drop_hidden(below, places, reading)
+    parts = [file for file in files if _is_named_as_part(file)]
+    tables = {file: places[file].table for file in files if PART_NAME.match(file.name) or ".parquet" in file.name}
+    require_live_files([file for file in below if below[file]], files, tables, reading)
+    if not files:
+        raise EnvironmentProblem(f"{paths[0]}: a folder without logs")
     kinds = {(places[file].table, to_pure_path(file).suffix) for file in parts}
-    tables = {table for table, _ in kinds}
-    found, hidden = [], []
+
+    def describe(file: LogPath) -> FoundFile:
+        place, is_inside = places[file], bool(below[file])
+        is_part = (place.table, to_pure_path(file).suffix) in kinds
+        is_part &= is_inside or (file.is_file() and bool(files[1:] or place.fields))
+        return FoundFile(file, is_inside, place if is_part else None)
+
+    return list(map(describe, files))
+
+
+def _drop_hidden(
+    below: Mapping[LogPath, Sequence[str]], places: Mapping[LogPath, TablePart], reading: ReadOptions
+) -> list[LogPath]:
+    """Return the files that count, and note the others. Outside a table, a log may be called `__main__.log`."""
+    tables = {places[file].table for file in below if _is_named_as_part(file) and not is_hidden(file.name)}
+    paths = {file: to_pure_path(file) for file in below}
+    # A stream of Spark may keep its checkpoint, a folder of any name, inside the table that it writes.
+    checkpoints = {path.parent for path in paths.values() if path.name == "metadata"}
+    checkpoints &= {path.parent.parent for path in paths.values() if path.parent.name == "offsets"}
+    files, hidden = [], []
     for file, names in below.items():
-        place = places[file]
-        is_temporary = any(map(is_hidden, names[:-1])) or file.name.endswith(UNFINISHED_SUFFIX)
-        # Among separate logs, one may well be called `__main__.log`.
-        if is_temporary or (is_hidden(file.name) and place.table in tables):
-            hidden.append(next(filter(is_hidden, names)))
+        causes = [*filter(is_hidden, names[:-1]), *(name for name in names if name.endswith(UNFINISHED_SUFFIX))]
+        causes += [folder.name for folder in checkpoints if paths[file].is_relative_to(folder)]
+        route = _split_path(file)
+        for depth, name in enumerate(route):
+            if is_hidden(name) and name != ".." and _split_fields(route[:depth]).table in tables:
+                causes.append(name)
+        if causes:
+            hidden.append(causes[0])
         else:
-            is_part = (place.table, to_pure_path(file).suffix) in kinds
-            found.append(FoundFile(file, True, place if is_part else None))
+            files.append(file)
     if hidden:
         examples = list_some([escape_name(name) for name in dict.fromkeys(hidden)], 3)
         reading.notes.append(f"left out as hidden or temporary, as in Spark: {examples}")
-    return found
+    return files
 
 
-def _is_named_as_part(file: LogPath, names: Sequence[str]) -> bool:
+def _is_named_as_part(file: LogPath) -> bool:
     path = to_pure_path(file)
-    has_field = "=" in path.parent.name and len(names) > 1 and not any(name.startswith(RUN_FOLDERS) for name in names)
-    return bool(PART_NAME.match(file.name)) or (has_field and TEXT_SUFFIXES.isdisjoint(path.suffixes))
+    return bool(PART_NAME.match(file.name)) or ("=" in path.parent.name and TEXT_SUFFIXES.isdisjoint(path.suffixes))
 
 
-def _find_table(file: LogPath) -> TablePart:
+def _split_path(file: LogPath) -> list[str]:
+    return (file.as_posix() if isinstance(file, Path) else str(file)).split("/")
+
+
+def find_table(file: LogPath) -> TablePart:
     """Return where a file belongs if it is a part file. Values stay strings, so that 007 and 7 are two keys."""
-    folders = (file.as_posix() if isinstance(file, Path) else str(file)).split("/")[:-1]
+    return _split_fields(_split_path(file)[:-1])
+
+
+def _split_fields(folders: list[str]) -> TablePart:
     fields: dict[str, str | None] = {}
     while folders and "=" in folders[-1]:
         name, _, value = map(unquote, escape_name(folders.pop()).partition("="))

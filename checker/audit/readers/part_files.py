@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from itertools import accumulate
 from typing import NamedTuple
@@ -18,7 +19,7 @@ from ..matching.message_ids import replace_column
 from ..tables import EVENTS, shorten
 from . import csv_tables, encodings, line_formats, ndjson, parquet_logs
 from .detection import CSV, NDJSON, PARQUET, SPANS, LogFormat, ReadOptions, has_spans
-from .fields import FIELD_NAMES, STANDARD_LAYOUT, FolderFields, Record, normalise_name
+from .fields import FIELD_NAMES, STANDARD_LAYOUT, FolderFields, Record, normalise_name, to_string
 from .folders import TablePart
 from .span_formats import SPANS_MARKER
 from .span_rows import COLUMNS, find_span_columns
@@ -95,6 +96,14 @@ def read_first_records(path: LogPath, form: LogFormat, fields: Fields, count: in
         entries = form.parse_lines(encodings.split_block(1, sample))
         records = [record for _, record in entries if isinstance(record, dict)]
     return [{**record, **fields} for record in records]
+
+
+def find_contradicted_fields(path: LogPath, form: LogFormat, fields: Fields) -> set[str]:
+    """Return the `fields` of folders that the rows have with other values, as in `node=3` for a run of three nodes."""
+    with suppress(EnvironmentProblem, OSError):  # the audit reports it when it reads the file
+        cells = (cell for record in read_first_records(path, form, {}, MIN_SAMPLED_PARTS) for cell in record.items())
+        return {name for name, value in cells if fields.get(name) and value and to_string(value) != fields[name]}
+    return set()
 
 
 def add_folder_fields(path: LogPath, form: LogFormat, part: TablePart, reading: ReadOptions) -> LogFormat:

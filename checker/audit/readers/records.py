@@ -168,6 +168,10 @@ class _Columns(NamedTuple):
         """Return each row's first value with this meaning, or null; as trimmed strings unless `convert` is given."""
         return self.read_named(self.names(meaning), convert)
 
+    def read_times(self, meaning: str) -> pa.ChunkedArray:
+        """Like `read`, as numbers."""
+        return self.read(meaning, lambda column: _to_times(column, self.layout.date_order))
+
     def read_named(self, names: Sequence[str], convert: Converter | None = None) -> pa.ChunkedArray:
         """Like `read`, for the fields with these names."""
         convert = convert or _to_trimmed_strings
@@ -196,7 +200,7 @@ def normalise_table(
         kind[has_id & ~is_valid(word)] = DELIVER
     is_message = (kind > OTHER) & (kind != UNCLEAR)
     sender = fields.read("sender")
-    time = fields.read("time", _to_times)
+    time = fields.read_times("time")
     destinations, has_bad_destinations = _drop_unusable_lists(fields.read("destinations", _to_destination_lists))
     process = _read_processes(fields, is_message & (kind != SEND), sender, destinations)
     execution = pc.fill_null(fields.read("execution"), default)
@@ -420,9 +424,9 @@ def _read_instances(fields: _Columns) -> pa.ChunkedArray | None:
 
 def _read_ends(fields: _Columns, time: pa.ChunkedArray) -> pa.ChunkedArray | None:
     """Return when each handler ended, from its end or else its duration."""
-    ends = [fields.read("end", _to_times)] if fields.has("end") else []
+    ends = [fields.read_times("end")] if fields.has("end") else []
     if fields.has("duration"):
-        duration = _to_time_unit(fields.read("duration", _to_times), fields.layout.fields["duration"][0], time)
+        duration = _to_time_unit(fields.read_times("duration"), fields.layout.fields["duration"][0], time)
         ends.append(pc.add(time, duration))
     return pc.coalesce(*ends) if ends else None
 
@@ -583,9 +587,9 @@ def _is_trimmed_ascii(texts: pa.StringArray) -> bool:
     return bool(outer > ord(" ") and codes[offsets[0] : offsets[-1]].max() < 128)
 
 
-def _to_times(column: pa.ChunkedArray) -> pa.ChunkedArray:
+def _to_times(column: pa.ChunkedArray, date_order: str | None) -> pa.ChunkedArray:
     tests = (pa.types.is_integer, pa.types.is_floating, pa.types.is_timestamp)
-    return parse_times(column if any(test(column.type) for test in tests) else _to_trimmed_strings(column))
+    return parse_times(column if any(test(column.type) for test in tests) else _to_trimmed_strings(column), date_order)
 
 
 def _to_destination_lists(column: pa.ChunkedArray) -> pa.ChunkedArray:

@@ -24,7 +24,7 @@ from .detection import JSON, PARQUET, SAMPLE_LINES, SPANS, TRACE, ReadOptions, e
 from .fields import SECONDS_PER_DAY, to_string
 from .records import build_events_table
 from .sequence_fields import is_record_timestamp
-from .sources import DATE_IN_NAME, Log, read_log
+from .sources import DATE_IN_NAME, DATE_IN_PATH, Log, read_log
 
 _COMPRESSED = r"\.(?:gz|bz2|xz|zst)$"
 _ROTATION_MARKS = re.compile(rf"[-._]\d+(?:T\d+Z?)?|{_COMPRESSED}")
@@ -44,7 +44,7 @@ class _Part:
     current: str  # the path of its log's *current* file, the one still being written: app.log for app.log.2
     processes: frozenset[tuple[str, str]]  # each with its execution
     times: tuple[float, ...] = ()  # the earliest and the latest, if there are any
-    direction: int = 0  # RISING or FALLING, from the time of the first event to that of the last; else 0
+    direction: int = 0  # RISING or FALLING, as the time does from most events to the next; else 0
     is_undated: bool = False  # whether it has only times of day, which `times` then lacks
 
 
@@ -56,7 +56,7 @@ def order_logs(logs: Sequence[Log], reading: ReadOptions, order: str | None) -> 
     """
     parts = _list_continued_parts(logs, reading, order)
     paths = {str(log.place) for log in logs}
-    parts = [replace(part, times=(), is_undated=True) if _has_only_time_of_day(part) else part for part in parts]
+    parts = list(map(_drop_times_of_day, parts))
     ordered = list(logs)
     currents = _find_current_files(logs)
     # The files with dates form one group, and those without one for each log. Each is sorted within its own places.
@@ -116,16 +116,30 @@ def _is_users_order(files: Sequence[_Part]) -> bool:
     """Return whether the user has named these files in an order that no shell gives, and that can be their age."""
     if len({part.current for part in files}) == 1 and any(str(part.log.place) == part.current for part in files[:-1]):
         return False  # the current file is the newest
-    paths = [str(part.log.place) for part in files if not part.log.inside]
+    return not _is_shells_order([part.log for part in files])
+
+
+def _is_shells_order(logs: Sequence[Log]) -> bool:
+    paths = [str(log.place) for log in logs if not log.inside]
     collated = [re.sub(r"[\W_]", "", path).lower() for path in paths]  # most locales ignore case and punctuation
-    return paths != sorted(paths) and collated != sorted(collated)
+    return paths == sorted(paths) or collated == sorted(collated)
 
 
-def _has_only_time_of_day(part: _Part) -> bool:
-    layout = part.log.form.layout
+def has_only_time_of_day(log: Log, earliest: float) -> bool:
+    """Return whether the times of a log lack a date, given the earliest one."""
+    layout = log.form.layout
     examples = (to_string(layout.examples[name]) for name in layout.sampled_fields("time"))
-    is_number = any(re.fullmatch(r"[-+\d.e]+", example) for example in examples)
-    return bool(part.times) and part.times[0] < SECONDS_PER_DAY and not is_number
+    return earliest < SECONDS_PER_DAY and not any(re.fullmatch(r"[-+\d.e]+", example) for example in examples)
+
+
+def _drop_times_of_day(part: _Part) -> _Part:
+    is_undated = part.times and has_only_time_of_day(part.log, part.times[0])
+    return replace(part, times=(), is_undated=True) if is_undated else part
+
+
+def name_series(log: Log) -> str:
+    """Return the path of a log or its table without dates and the marks of rotation, which its other periods share."""
+    return DATE_IN_PATH.sub("", log.table or _remove_marks(log, _CERTAIN_MARKS))
 
 
 def _has_index(log: Log, separators: str = ".") -> bool:
@@ -138,12 +152,13 @@ def _has_index(log: Log, separators: str = ".") -> bool:
 def _list_continued_parts(logs: Sequence[Log], reading: ReadOptions, order: str | None) -> list[_Part]:
     """Return the files that may be moved, and that share a process with another one."""
     logs = [log for log in logs if not log.table]  # see `row_order`
-    if len(logs) < 2:
+    if len(logs) < 2 or (reading.separate and "sequence" in reading.fields):
         return []
     certain = _find_current_files(logs)
     currents = [certain.get(log.number) or _remove_marks(log, _ROTATION_MARKS) for log in logs]
     paths = {str(log.place) for log in logs}
     rotations = Counter(currents)
+    may_move = reading.together or _is_shells_order(logs)
     parts = []
     for log, current in zip(logs, currents, strict=True):
         layout = log.form.layout
@@ -152,7 +167,7 @@ def _list_continued_parts(logs: Sequence[Log], reading: ReadOptions, order: str 
             continue  # their events have an order of their own
         if order == "lines" and not (log.inside and is_rotated and (current in paths or _has_index(log))):
             continue  # the user vouches for the order of the names
-        if layout.has_sequence and not (log.inside or is_rotated):  # `inside`: found in a folder, and not named
+        if layout.has_sequence and not (log.inside or is_rotated or may_move):
             continue  # findings between files are undecided, so the user's order does no harm
         if reading.together or layout.has_sequence or layout.sampled_fields("execution"):
             parts.append(_summarise(log, current, reading, execution=""))
@@ -166,7 +181,7 @@ def _list_continued_parts(logs: Sequence[Log], reading: ReadOptions, order: str 
 def _summarise(log: Log, current: str, reading: ReadOptions, execution: str) -> _Part:
     """Read the first events of a file. `execution` is that of the events which name none."""
     with suppress(EnvironmentProblem):  # the audit reports it when it reads the file
-        events = _read_first_events(replace(log, default=execution), reading)
+        events = read_first_events(replace(log, default=execution), reading)
         events = events.filter(events["kind"].to_numpy() >= OTHER).sort_by("line")
         processes = frozenset(zip(events["execution"].to_pylist(), events["process"].to_pylist(), strict=True))
         times, layout = events["time"].drop_null().to_pylist(), log.form.layout
@@ -174,11 +189,12 @@ def _summarise(log: Log, current: str, reading: ReadOptions, execution: str) -> 
         is_producers = any(is_record_timestamp(name, layout.examples) for name in layout.sampled_fields("time"))
         if not times or (layout.has_sequence and is_producers and "time" not in reading.fields):
             return _Part(log, current, processes)
-        return _Part(log, current, processes, (min(times), max(times)), int(np.sign(times[-1] - times[0])))
+        return _Part(log, current, processes, (min(times), max(times)), int(np.sign(np.sign(np.diff(times)).sum())))
     return _Part(log, current, frozenset())
 
 
-def _read_first_events(log: Log, reading: ReadOptions) -> pa.Table:
+def read_first_events(log: Log, reading: ReadOptions) -> pa.Table:
+    """Return the `EVENTS` of a log's first lines. Raises EnvironmentProblem or OSError."""
     if log.format == PARQUET:
         records = parquet_logs.unwrap_rows(parquet_logs.read_first_records(log.path, SAMPLE_LINES), reading.words)
         return build_events_table(enumerate(records), log.form.layout, log.number, log.default)

@@ -1,7 +1,7 @@
 """Find the log files that the user named, detect the format of each, and read all their events into one table.
 
-An unreadable file that the user named is an error. One that was only found in a folder is left out: if it is named like
-a log, that makes the audit incomplete, and otherwise it gets a note.
+An unreadable file that the user named is an error. One that was only found in a folder is left out, and makes the audit
+incomplete. A file that is plainly no log only gets a note.
 
 Each file is normally an execution, and so are the part files of a table together. But a span may refer to one in
 another file, so `read_spans` converts all files of spans together, ahead of the other logs.
@@ -33,8 +33,8 @@ from ..distributed.datasets import concatenate
 from ..tables import EVENTS, IGNORED
 from . import csv_tables, detection, encodings, json_documents, ndjson, parquet_logs, part_files, precede_traces, shiviz
 from .detection import JSON, NDJSON, PARQUET, SAMPLE_LINES, SPANS, TRACE, LogFormat, ReadOptions
-from .fields import FolderFields, Record, unknown_field_error
-from .folders import PART_NAME, FoundFile, list_files
+from .fields import FIELD_NAMES, FieldLayout, FolderFields, Record, unknown_field_error
+from .folders import PART_NAME, FoundFile, TablePart, find_table, list_files
 from .garbage_collection import collect_garbage_rarely
 from .nested_lists import infer_nested_layout, list_known_fields
 from .records import Entry, build_events_table
@@ -47,9 +47,14 @@ from .transaction_logs import advise_dataframe, name_spark_format
 __all__ = ["Log", "ReadOptions", "fetch", "find_logs", "read_all", "read_log", "read_log_or_skip"]
 
 MAX_LOGS = 100_000
-LOG_SUFFIXES = {".log", ".ndjson", ".jsonl", ".json", ".csv", ".tsv", ".parquet", ".txt", ".out", ".orc", ".avro"}
-NON_LOG_SUFFIXES = {".md", ".py", ".go", ".java", ".sh", ".html", ".svg", ".png", ".planted", ".yml", ".yaml", ".toml"}
+NON_LOG_SUFFIXES = {
+    *(".md", ".rst", ".html", ".pdf", ".svg", ".png", ".jpg", ".jpeg", ".gif", ".planted"),
+    *(".py", ".pyc", ".ipynb", ".go", ".java", ".js", ".sh", ".yml", ".yaml", ".toml", ".ini", ".conf", ".cfg"),
+    *(".properties", ".pid", ".lock", ".md5", ".sha256", ".db", ".db-wal", ".db-shm"),
+}
 """Files in a folder with these suffixes are skipped: a manual or program may have lines that look like events."""
+NON_LOG_STEMS = ("readme", "license", "notes", "makefile", "dockerfile")
+DATE_IN_PATH = re.compile(r"(?<![0-9a-f])20\d\d[-_/]?[01]\d[-_/]?[0-3]\d(?:[-_T]?\d+)*")
 DATE_IN_NAME = re.compile(r"[-._]20\d\d[-_]?[01]\d[-_]?[0-3]\d(?:[-_T]?\d+)*")
 
 
@@ -146,17 +151,24 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
     for path, _, part in files:
         if part:
             tables[part.table][path] = part.fields
-    has_several = len(tables) + sum(not file.part for file in files) > 1
+    named = {file.path for file in files if not file.is_inside}
     shared: dict[LogPath, LogFormat | None] = {}
     for name, parts in tables.items():
-        shared |= _detect_table(name, parts, reading)
+        shared |= _detect_table(name, parts, named, reading)
+    written = {file.part.table for file in files if file.part and PART_NAME.match(file.path.name)}
     logs: list[Log] = []
     for file in (file for file in files if not file.part or file.path in shared):
         path, table = file.path, file.part.table if file.part else None
-        with skip_if_unreadable(path, file.is_inside, reading):
+        is_stray = len(files) > 1 and _is_plainly_no_log(path) and path.is_file()  # as of the pattern `logs/*`
+        with skip_if_unreadable(path, file.is_inside or is_stray, reading):
             form = shared.get(path) or _detect_file(file, reading)
+            if len(files) == 1 and not file.is_inside:
+                table = None
+            elif file.part and table not in written:
+                table = _name_table(file.part, form.layout)
             # If no field names the process, each file or table is taken as the log of one process.
             has_no_host = form.parser and not ("process" in form.layout.fields or form.layout.process)
+            has_several = len(files) > len(tables.get(table or "", [path]))
             if has_no_host or (has_several and form.layout.missing == ["process"]):
                 process = table or _name_process(to_pure_path(path), names, endings)
                 form = replace(form, layout=replace(form.layout, process=detection.escape_name(process)))
@@ -173,6 +185,18 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
     return logs
 
 
+def _name_table(part: TablePart, layout: FieldLayout) -> str | None:
+    """Return the table of a file that only its folders `name=value` suggest to be a part; None if they prove nothing.
+
+    A date, or a field with a meaning such as `topic`, is a column. Any other, such as `seed`, may name a run.
+    """
+    columns = {name for meaning in (*FIELD_NAMES, "subkey") for name in layout.fields.get(meaning, ())}
+    columns.intersection_update(*layout.folders.values)
+    columns |= {name for name, value in part.fields.items() if DATE_IN_PATH.match(value or "")}
+    runs = [f"{name}={value}" for name, value in part.fields.items() if name not in columns]
+    return "/".join([part.table, *reversed(runs)]) if len(runs) < len(part.fields) else None
+
+
 def _detect_file(file: FoundFile, reading: ReadOptions) -> LogFormat:
     """Detect the format of a file by itself. Raises EnvironmentProblem or OSError."""
     path = file.path
@@ -184,24 +208,28 @@ def _detect_file(file: FoundFile, reading: ReadOptions) -> LogFormat:
         advice = advise_dataframe(file.part.table, format, reading)
         raise EnvironmentProblem(f"{path}: precede does not read this format; {advice}")
     form = detection.detect_format(path, reading)
-    return part_files.add_folder_fields(path, form, file.part, reading) if file.part else form
+    place = find_table(path)
+    return part_files.add_folder_fields(path, form, place, reading) if place.fields else form
 
 
 def _detect_table(
-    table: str, fields: dict[LogPath, part_files.Fields], reading: ReadOptions
+    table: str, fields: dict[LogPath, part_files.Fields], named: set[LogPath], reading: ReadOptions
 ) -> dict[LogPath, LogFormat | None]:
     """Return the format of each part that has rows, given the `fields` of its folders; None: detect it by itself."""
     shapes: dict[LogPath, part_files.Shape] = {}
     forms: dict[part_files.Shape, LogFormat | None] = {}
     for path in fields:
-        with skip_if_unreadable(path, True, reading):
+        with skip_if_unreadable(path, path not in named, reading):
             if shape := part_files.read_shape(path):
                 forms[shape] = forms[shape] if shape in forms else part_files.detect_row_format(path, shape, reading)
                 shapes[path] = shape
-    if len(shapes) > 1:
-        reading.notes.append(f"{table}: {len(shapes):,} part files were read as one table")
-    elif not shapes and reading.left_out.isdisjoint(fields):
+    if not shapes and reading.left_out.isdisjoint(fields):
         reading.doubts.append(f"left out: {table}: the table has no rows")
+    if shapes and not any(PART_NAME.match(path.name) for path in shapes):
+        first = next(iter(shapes))
+        if form := forms[shapes[first]]:
+            own = part_files.find_contradicted_fields(first, form, fields[first])
+            fields = {path: {name: one[name] for name in one if name not in own} for path, one in fields.items()}
     records: list[Record] = []
     count = SAMPLE_LINES // min(len(shapes) or 1, part_files.MIN_SAMPLED_PARTS)
     for index, path in enumerate(part_files.order_for_sampling(shapes, fields)):
@@ -263,7 +291,7 @@ def read_spans(logs: list[Log], reading: ReadOptions) -> list[Log]:
         return logs
     attributes = _merge_surveys(files, reading).choose_attributes()
     is_one_log = reading.together or count_logs(logs[number] for number in files) == 1
-    if is_one_log or not has_repeated_ids(concatenate(one.table for one in files.values())):
+    if is_one_log or not (reading.separate or has_repeated_ids(concatenate(one.table for one in files.values()))):
         executions = [files]
     else:
         executions = [{number: file} for number, file in files.items()]
@@ -302,7 +330,7 @@ def no_logs_error(options: ReadOptions) -> EnvironmentProblem:
 
 @contextmanager
 def skip_if_unreadable(path: LogPath, is_inside: bool, options: ReadOptions) -> Iterator[None]:
-    """Skip an unreadable file that was found in a folder. If it is named like a log, the audit becomes incomplete."""
+    """Skip an unreadable file that was found in a folder. If it may be a log, the audit becomes incomplete."""
     try:
         try:
             yield
@@ -315,20 +343,16 @@ def skip_if_unreadable(path: LogPath, is_inside: bool, options: ReadOptions) -> 
             raise
         options.left_out.add(path)
         message = str(problem).replace(str(path), options.name(path))
-        may_be_log = _is_named_as_log(to_pure_path(path)) or isinstance(problem.__context__, PermissionError)
-        is_lost = may_be_log and not isinstance(problem, NoSpansError)
+        is_lost = not (_is_plainly_no_log(path) or isinstance(problem, NoSpansError))
         (options.doubts if is_lost else options.notes).append(f"left out: {message}")
         if not is_lost:
             options.unread.append(message)
 
 
-def _is_named_as_log(path: PurePath) -> bool:
-    """Rotation may add a number or a date to a name, as in `app.log-20260201` and `syslog.1`."""
-    suffixes = {re.sub(r"[-_]\d.*", "", suffix.lower()) for suffix in path.suffixes}
-    is_packed = path.suffix in encodings.COMPRESSION_SUFFIXES
-    is_numbered = PART_NAME.match(path.name) or re.fullmatch(rf"[^.]+(\.\d\d?|{DATE_IN_NAME.pattern})", path.name)
-    is_log = suffixes & LOG_SUFFIXES or is_packed or is_numbered or ("=" in path.parent.name and not suffixes)
-    return bool(is_log) and path.stem.lower() not in ("readme", "license", "notes")
+def _is_plainly_no_log(file: LogPath) -> bool:
+    path = to_pure_path(file)
+    is_marker = path.name.startswith((".", "_")) and not path.suffix  # such as .gitignore
+    return is_marker or path.suffix.lower() in NON_LOG_SUFFIXES or path.stem.lower() in NON_LOG_STEMS
 
 
 def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = lambda text: None) -> pa.Table:
@@ -409,7 +433,7 @@ def _identify_small_part(log: Log) -> object:
     """Return what the small parts share that can be joined; None for another log."""
     with suppress(OSError):  # its reader reports that
         if log.shares_layout and log.events is None and log.path.stat().st_size <= part_files.SMALL_PART_BYTES:
-            return log.table, log.form.layout.fields
+            return log.table, log.default, log.form.layout.process, log.form.layout.fields
     return None
 
 

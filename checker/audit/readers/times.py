@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from functools import lru_cache
+from typing import NamedTuple
 
 import pyarrow as pa
 import pyarrow.compute as pc
@@ -16,13 +18,17 @@ _TIME_OF_DAY = re.compile(
     r"T?(\d{1,2}):(\d\d)(?::(\d\d(?:[.,]\d+)?))?\s?(?:([AP])\.?M\.?)?\s?(?:Z|UTC|GMT)?(?:([+-])(\d\d):?(\d\d)?)?", re.I
 )
 _GROUPED_NUMBER = re.compile(r"[+-]?\d{1,3}([.,])\d{3}(?>[.,]\d++)++")
+DATE_ORDERS = ("%d %m", "%m %d")
 _DATE_FORMATS = ("%Y %m %d", "%d %b %Y", "%d %B %Y", "%b %d %Y", "%B %d %Y", "%a %d %b %Y", "%a %b %d %Y", "%d %b %y")
 
 
-def parse_times(column: pa.ChunkedArray) -> pa.ChunkedArray:
-    """Convert a column of numbers, timestamps or strings to finite float64 values; unparsable values become null."""
+def parse_times(column: pa.ChunkedArray, date_order: str | None = None) -> pa.ChunkedArray:
+    """Convert a column of numbers, timestamps or strings to finite float64 values; unparsable values become null.
+
+    `date_order`, one of `DATE_ORDERS`, applies to a date such as 01/02/2024, unless the column refutes it.
+    """
     if pa.types.is_string(column.type):
-        column = _parse_strings(column)
+        column = _parse_strings(column, date_order)
     if pa.types.is_timestamp(column.type):
         micros = column.cast(pa.timestamp("us"), safe=False).cast(pa.int64())
         return pc.divide(micros.cast(pa.float64(), safe=False), 1e6)
@@ -40,23 +46,44 @@ def units_per_second(time: float) -> float:
     return next((unit for unit in (1e9, 1e6, 1e3) if time > 1e8 * unit), 1.0)
 
 
-def _parse_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
+def _parse_strings(column: pa.ChunkedArray, date_order: str | None) -> pa.ChunkedArray:
     for arrow_type in (pa.float64(), pa.timestamp("ns", "UTC"), pa.timestamp("ns")):
         with suppress(pa.ArrowInvalid):
             column.slice(0, 20).cast(arrow_type)  # a cast that fails is slow, so a few values go first
             return column.cast(arrow_type)
     texts = pc.fill_null(column, "").to_pylist()
+    candidates = {}
+    for order in sorted(DATE_ORDERS, key=lambda order: order != date_order):
+        candidates[order] = parse_texts(texts, order)
+        if order == date_order and candidates[order].count(None) == texts.count(""):
+            break
+    best = min(candidates.values(), key=lambda times: times.count(None) if date_order else measure_misfit([times]))
+    return pa.chunked_array([pa.array(best, pa.float64())])
+
+
+def parse_texts(texts: list[str], date_order: str) -> list[float | None]:
+    """Return the time in each text under one of the `DATE_ORDERS`, or None."""
     thousands = _detect_thousands_separator(texts)
-    candidates = []
-    for order in ("%d %m", "%m %d"):  # if both fit equally well, `min` takes the day to come first
-        candidates.append([_parse_time(text, order, thousands) if text else None for text in texts])
-    return pa.chunked_array([pa.array(min(candidates, key=_date_order_key), pa.float64())])
+    return [_parse_time(text, date_order, thousands) if text else None for text in texts]
 
 
-def _date_order_key(times: list[float | None]) -> tuple[int, float]:
-    """Rank the two interpretations of 01/02/2024: more parsed values win, then the shorter time span."""
-    known = [time for time in times if time is not None]
-    return -len(known), max(known, default=0) - min(known, default=0)
+class Misfit(NamedTuple):
+    """What speaks against an order of day and month, with the strongest evidence first."""
+
+    unparsed: int  # values
+    unsorted: int  # files whose times both rise and fall
+    falling: int  # files whose times fall anywhere
+    span: float  # from the earliest time to the latest
+
+
+def measure_misfit(files: Sequence[list[float | None]]) -> Misfit:
+    """Rate an order of day and month by the times that it gives to the lines of each file."""
+    known = [[time for time in times if time is not None] for times in files]
+    falling = [times for times in known if times != sorted(times)]
+    unsorted = [times for times in falling if times != sorted(times, reverse=True)]
+    every = [time for times in known for time in times]
+    span = max(every, default=0) - min(every, default=0)
+    return Misfit(sum(map(len, files)) - len(every), len(unsorted), len(falling), span)
 
 
 def _parse_time(text: str, date_order: str, thousands: str) -> float | None:

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import os
 import re
-from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -21,8 +21,15 @@ from .detection import ReadOptions
 DELTA, SINK, HUDI, ICEBERG = "_delta_log", "_spark_metadata", ".hoodie", "metadata"
 SPARK_FORMATS = {DELTA: "delta", SINK: None, HUDI: "hudi", ICEBERG: "iceberg"}
 """The name in Spark of each format, by the folder of its log. A sink has the format of its files."""
+SPARK_PACKAGES = {
+    "delta": "io.delta:delta-spark",
+    "hudi": "org.apache.hudi:hudi-spark-bundle",
+    "iceberg": "org.apache.iceberg:iceberg-spark-runtime",
+    "avro": "org.apache.spark:spark-avro",
+}
+"""The formats that Spark does not come with. The full name of each package has the versions of Spark and Scala."""
 _LOG_FILE = re.compile(rf"(?:^|/)({DELTA}|{SINK}|\{HUDI}|{ICEBERG}(?=/[^/]*\.metadata\.json))(?:/|$)")
-_INNER_FOLDERS = re.compile(r"(/data)?(/[^/]*=[^/]*)*$")
+_FIELD_FOLDERS = re.compile(r"(/[^/]*=[^/]*)*$")
 _COMMIT_NAME = re.compile(r"\d+(\.json|\.compact)?")
 _ADDED_PATH = re.compile(r'"path"\s*:\s*"([^"]*)"')
 _OTHER_CHANGE = re.compile(
@@ -30,21 +37,32 @@ _OTHER_CHANGE = re.compile(
 )
 
 
-def refuse_piece_of_table(path: LogPath | RemoteFolder, reading: ReadOptions) -> None:
-    """Raise EnvironmentProblem if a path that the user has named is in such a log, or is a folder of its table."""
-    _refuse_logs([path], reading)
-    if isinstance(path, RemoteFolder) or (isinstance(path, Path) and path.is_dir()):
-        folder = _spell(Path(os.path.abspath(path)) if isinstance(path, Path) else path)
-        inner = _INNER_FOLDERS.search(folder)
-        assert inner is not None  # it matches the empty string
-        # Iceberg keeps its files in `data`, but a table may have that name too.
-        for table in {folder[: inner.start()], folder[: inner.start()] + (inner[1] or "")} - {folder}:
-            _refuse_logs(_list_log_files(table), reading)
+def require_live_files(
+    listed: Iterable[LogPath], files: Sequence[LogPath], folders: Mapping[LogPath, str], reading: ReadOptions
+) -> None:
+    """Raise EnvironmentProblem if one of the `files` to read is in such a table, and is not plainly a live part of it.
 
-
-def _refuse_logs(paths: Iterable[LogPath | RemoteFolder], reading: ReadOptions) -> None:
-    for table, log_folder in _find_tables(paths):
+    `listed` is all that the user's folders contain. `folders` has, for each part file, the folder above `name=value`.
+    """
+    for table, log_folder in _find_tables(files):
         raise _explain_refusal(table, log_folder, reading)
+    for table, log_folder in _find_tables(listed):  # these tables were given whole, so no file may be missing either
+        prefix = "" if table == "." else f"{table}/"
+        present = Counter(file.name for file in files if _spell(file).startswith(prefix))
+        if _count_added_files(table, log_folder) != present:
+            raise _explain_refusal(table, log_folder, reading)
+    names: dict[str, Counter[str]] = defaultdict(Counter)
+    for file, folder in folders.items():
+        names[folder][file.name] += 1
+    for folder, present in names.items():
+        own = folder if "://" in folder else _FIELD_FOLDERS.sub("", Path(os.path.abspath(folder)).as_posix())
+        for table, log_folder in _find_tables(_list_log_files(own)):
+            if not present <= (_count_added_files(table, log_folder) or Counter()):
+                raise _explain_refusal(table, log_folder, reading)
+        # Iceberg keeps its files in `data`, and Delta may use folders whose fields only its log has.
+        parent = own.rpartition("/")[0]
+        for table, log_folder in () if parent.endswith(":/") else _find_tables(_list_log_files(parent)):
+            raise _explain_refusal(table, log_folder, reading)
 
 
 def _list_log_files(table: str, log_folders: Iterable[str] = SPARK_FORMATS) -> Iterator[LogPath]:
@@ -57,15 +75,6 @@ def _list_log_files(table: str, log_folders: Iterable[str] = SPARK_FORMATS) -> I
                 yield from found.iterdir()
 
 
-def require_live_files(files: Iterable[LogPath], visible: Iterable[LogPath], reading: ReadOptions) -> None:
-    """Raise EnvironmentProblem unless each table among the `files` plainly consists of its `visible` ones."""
-    for table, log_folder in _find_tables(files):
-        prefix = "" if table == "." else f"{table}/"
-        present = Counter(file.name for file in visible if _spell(file).startswith(prefix))
-        if log_folder not in (DELTA, SINK) or _count_added_files(table, log_folder) != present:
-            raise _explain_refusal(table, log_folder, reading)
-
-
 def _find_tables(paths: Iterable[LogPath | RemoteFolder]) -> list[tuple[str, str]]:
     """Return the table and the folder of each log in which one of the paths lies."""
     matches = (_LOG_FILE.search(_spell(path)) for path in paths)
@@ -74,6 +83,8 @@ def _find_tables(paths: Iterable[LogPath | RemoteFolder]) -> list[tuple[str, str
 
 def _count_added_files(table: str, log_folder: str) -> Counter[str] | None:
     """Count the files of each name that a log has added; None if it has done more, or cannot be read."""
+    if log_folder not in (DELTA, SINK):
+        return None
     added: set[str] = set()
     commits = (file for file in _list_log_files(table, [log_folder]) if _COMMIT_NAME.fullmatch(file.name))
     try:
@@ -106,7 +117,9 @@ def advise_dataframe(table: str, format: str, reading: ReadOptions) -> str:
     header = ", header=True" if format == "csv" else ""
     url = table if "://" in table else f"file://{os.path.abspath(table)}"  # a cluster may have another default
     frame = f"spark.read.load({url!r}, format={format!r}{header})"
-    return f"audit it as a DataFrame: precede.audit({frame}{arguments}, order='time')"
+    package = SPARK_PACKAGES.get(format)
+    setup = f"install the build of {package} for your Spark (spark.jars.packages), and " if package else ""
+    return f"{setup}audit it as a DataFrame: precede.audit({frame}{arguments})"
 
 
 def _spell(path: LogPath | RemoteFolder) -> str:

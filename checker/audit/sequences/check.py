@@ -15,8 +15,11 @@ import pyarrow.compute as pc
 
 from precede.checker.support.native.arrays import Floats, Int64s
 from precede.checker.support.native.kernels import kernel
+from ..arrays import accumulate_maxima
+from ..distributed.datasets import set_columns
 from ..execution import Array, dictionary_encode
 from ..handlers.ordered_pairs import combine
+from ..readers.span_outlines import hash_rows
 from .positions import rank_positions
 from .query import RecordSummary, run_query
 from .rules import SequenceCounts, SequenceRules, UnusableValue, may_be_retry
@@ -25,7 +28,9 @@ from .rules import SequenceCounts, SequenceRules, UnusableValue, may_be_retry
 def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
     """Check `RECORDS` rows, which may be in any order. Raises UsageError if gaps cannot be sought."""
     order = ["time", "file", "line"] if rules.order == "time" else ["file", "line"]
-    if rules.order == "time" or not _is_in_line_order(table):
+    if rules.merges:
+        table = _merge_files(table, rules)
+    elif rules.order == "time" or not _is_in_line_order(table):
         table = table.sort_by([(name, "ascending") for name in order])
     rank, numbers = rank_positions(table["value"])
     if not rules.has_row_order:  # equal times must not cause a regression
@@ -35,7 +40,7 @@ def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
     columns = {name: dictionary_encode(table[name])[1] for name in names}
     has_prefixes = not table["source"].equals(table["stream"])
     columns["source"] = dictionary_encode(table["source"])[1] if has_prefixes else columns["stream"]
-    columns |= {"position": rank, "time": table["time"].to_numpy()}
+    columns |= {"position": rank, "time": table["time"].to_numpy(), "line": table["line"].to_numpy()}
     usable = ArrayRows(table=table, numbers=numbers, columns=columns, record=np.flatnonzero(rank >= 0))
     compared = usable.where(usable["key"] >= 0) if rules.key else usable
     counts = SequenceCounts(records=len(compared.record))
@@ -46,6 +51,15 @@ def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
         counts.first_unusable = UnusableValue(**first)
     run_query(counts, usable, compared, _summarise(compared)._replace(has_prefixes=has_prefixes), rules)
     return counts
+
+
+def _merge_files(table: pa.Table, rules: SequenceRules) -> pa.Table:
+    """Sort by the latest time so far in each file and ordering group, and then by the highest position so far."""
+    file, line = table["file"].to_numpy(), table["line"].to_numpy()
+    group = hash_rows(file.astype(np.int64), *table.select(rules.group_columns).columns)
+    rank, _ = rank_positions(table["value"])
+    time, highest = (accumulate_maxima(values, group, line) for values in (table["time"].to_numpy(), rank))
+    return set_columns(table, time=time).take(np.lexsort((line, file, highest, time)))
 
 
 def _is_in_line_order(table: pa.Table) -> bool:

@@ -26,6 +26,7 @@ from ..readers.failure_fields import has_known_outcomes
 from ..readers.fields import is_partition
 from ..readers.sequence_fields import is_counter, is_log_position
 from ..readers.sources import Log
+from ..readings import Choice
 from ..tables import format_option, list_some, shorten
 from .extents import MAX_EXTENTS, group_extents, may_have_gap
 from .field_summary import FieldSummary
@@ -46,7 +47,7 @@ from .rules import (
 MAX_SHOWN_EXAMPLES = 5
 UNDECIDED_HINTS = {
     "files": "positions go back or repeat from one file to another; name the files from the oldest to the newest, with "
-    "--order lines, or give --order time; if each consumer gets all messages, audit each file alone",
+    "--order lines, or give --order time; if each consumer gets all messages, give --separate",
     "streams": "positions of one key go back from one topic or sender to another; give --field channel=NAME if they "
     "count within each topic, else --field channel= --field sender=",
     "consumers": "positions go back from one consumer to another; give --field process=NAME if each must be in order "
@@ -126,6 +127,8 @@ class SequenceOutcome:
     may_miss_fields: bool = False  # whether a field that first appears after the sampled lines may have gone unnoticed
     uses_spark: bool = False
     has_forgotten_positions: bool = False  # with --follow: whether messages have left the window
+    choice: Choice | None = None  # if the answer depends on how the files belong together
+    is_contested: bool = False  # whether that alone stands in the way of a verdict
 
     @property
     def _gaps_rest_on_guess(self) -> bool:
@@ -388,6 +391,8 @@ class SequenceOutcome:
 
     def _list_violations(self) -> list[SequenceFinding]:
         """Return the examples that are violations."""
+        if self.is_contested:
+            return []
         is_doubtful = self._repeats_rest_on_details or self._repeats_may_be_retries
         violates = {
             REGRESSION: not self._regressions_rest_on_order,
@@ -419,7 +424,8 @@ class SequenceOutcome:
     def list_incomplete_reasons(self) -> list[str]:
         """Return the reasons why not everything was checked, each with its remedy."""
         counts = self.counts
-        reasons = [*self.unread_reasons, *self._list_grouping_reasons()]
+        reasons = [self.choice.reason] if self.choice and self.is_contested else []
+        reasons += [*self.unread_reasons, *self._list_grouping_reasons()]
         reasons += [*self._list_order_reasons(), *self._list_filter_reasons()]
         reasons += [*self._list_failure_reasons(), *self._list_identity_reasons()]
         if counts.has_equal_times:
@@ -539,6 +545,10 @@ class SequenceOutcome:
         if self.violating_kinds:
             return [*assumed, *self._list_assumptions_of_violation()]
         if self.verdict == Verdict.HOLDS:
+            if self.rules.watches_lines:
+                assumed.append(
+                    f"assuming that `{shorten(self.time_field or 'time')}` orders the rows of different parts"
+                )
             return [*assumed, *describe_unread_lines(self.logs), *self._describe_unchecked()]
         return assumed
 

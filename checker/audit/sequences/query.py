@@ -82,6 +82,13 @@ def run_query(
     if rules.gaps and not summary.has_numbers:
         raise gaps_error(rules)
     _classify(counts, list(_compare(counts, compared, summary, rules)), rules)
+    if rules.watches_lines:
+        rows = compared.scan([*rules.group_columns, "file"], {"highest": "position", "latest": "time"}, by=["line"])
+        falls = (rows["time"] < rows["latest"], rows["position"] < rows["highest"])
+        counts.falling_times, counts.falling_positions = rows.sum(*(~rows["is_first"] & fall for fall in falls))
+    if rules.merges:  # only the equal times of different files have no order
+        rows = compared.scan([*rules.group_columns, "time"], {"last_file": "file"})
+        counts.has_equal_times = any(rows.sum(~rows["is_first"] & (rows["file"] != rows["last_file"])))
     if rules.gaps:
         records, widest = compared if "key" in rules.gap_columns else usable, drop_prefix(rules.gap_columns)
         _find_gaps(counts, records, widest if summary.has_prefixes else rules.gap_columns)

@@ -13,6 +13,7 @@ from precede.checker.support.formats.audit import SEQUENCE_AUDIT
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import verdict_exit_code
 from ..output.report import MAX_SHOWN, AuditResult, format_location, format_logs_read
+from ..readings import format_readings
 from ..tables import format_option, list_some, shorten
 from .advice import Alternative, describe_groupings, only_falls
 from .line_contrast import describe_templates, format_templates
@@ -31,10 +32,14 @@ class SequenceResult(AuditResult):
     """The verdict of an audit with `sequence`; true if it `holds`. `outcome.counts` has the findings."""
 
     def __init__(
-        self, outcome: SequenceOutcome, command: str = "precede audit ...", alternative: Alternative | None = None
+        self,
+        outcome: SequenceOutcome,
+        command: str = "precede audit ...",
+        alternative: Alternative | None = None,
+        readings: Iterable[dict[str, str]] = (),
     ) -> None:
         super().__init__(verdict_exit_code(outcome.verdict), None, templates=describe_templates(outcome, command))
-        self.outcome, self._alternative = outcome, alternative
+        self.outcome, self._alternative, self._readings = outcome, alternative, list(readings)
 
     @property
     def keys(self) -> dict[str, list[str]]:
@@ -53,7 +58,7 @@ class SequenceResult(AuditResult):
         else:
             doubts = [f"not fully checked: {reason}" for reason in outcome.list_omissions()]
         yield from (Text(printable(doubt), style="yellow") for doubt in doubts[:MAX_SHOWN])
-        lines = list(self._format_advice())
+        lines = [*format_readings(self._readings), *self._format_advice()]
         if self._templates:
             lines += ["", f"{self._templates['file']}:"] if outcome.files[1:] else [""]
             lines += format_templates(self._templates)
@@ -117,6 +122,7 @@ class SequenceResult(AuditResult):
             answer=outcome.format_headline(),
             restrictions=outcome.list_restrictions(),
             doubts=outcome.list_incomplete_reasons(),
+            readings=self._readings,
             engine=outcome.engine,
             sequence=outcome.rules.field,
             key=outcome.rules.key,

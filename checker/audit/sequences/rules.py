@@ -127,8 +127,11 @@ class SequenceRules(NamedTuple):
     has_statements: bool = False
     """Whether the records are lines of text. Lines that differ in any word or value then count as replicas."""
     templates: tuple[Templates, ...] = ()  # those of each text
-    is_one_log: bool = False  # whether all files are parts of one rotated log, and their times show in which order
+    is_one_log: bool = False  # whether all files are parts of one log, and their times show in which order
     has_bare_partitions: bool = False  # whether a stream is only the name of a partition, without a topic or a sender
+    has_separate_runs: bool = False  # with --separate; the name of each consumer then begins with that of its log
+    merges: bool = False  # with the order "time": whether each file keeps the order of its lines
+    watches_lines: bool = False  # whether the order "time" is only a guess, as for a table without --order
 
     def list_comparisons(
         self, has_files: bool, has_replicas: bool, has_streams: bool, has_consumers: bool, has_prefixes: bool = False
@@ -157,7 +160,8 @@ class SequenceRules(NamedTuple):
         if has_streams and (is_version or self.numbering == "unclear"):
             comparisons.append(Comparison(("consumer", "key"), guess="streams"))  # a version may count across topics
         if has_consumers and self.guesses_consumers:
-            comparisons.append(Comparison(("source" if has_prefixes else "stream", "key"), guess="consumers"))
+            columns = ("source" if has_prefixes else "stream", "key", *(["file"] if self.has_separate_runs else []))
+            comparisons.append(Comparison(columns, guess="consumers"))
         return comparisons
 
     def classify(self, comparison: Comparison, relation: Relation) -> str | None:
@@ -257,6 +261,10 @@ class SequenceCounts:
     """The `Comparison.guess` of each undecided finding."""
     has_contrary_times: bool = False
     """With `SequenceRules.watches_times`: whether the times fall somewhere within a group of some comparison."""
+    falling_times: int = 0
+    falling_positions: int = 0
+    """With `SequenceRules.watches_lines`: the records whose time, and those whose position, is lower than in an earlier
+    line of their file and ordering group."""
     left_out: Counter[str] = field(default_factory=Counter)
     """The number of events that are no records, by the causes of `records.LEFT_OUT`."""
     ties: int = 0

@@ -6,19 +6,33 @@ interpretation could change the answer, and where *late fields*, which only late
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
+from precede.checker.support.verdicts import Verdict
 from ..on_spark.cluster import Cluster
 from ..readers.detection import PARQUET, SAMPLE_LINES, SHIVIZ, SPANS, TRACE
 from ..readers.fields import is_partition
 from ..readers.late_fields import LateFields
 from ..readers.read_stats import STATS_COLUMNS, LogSurvey
-from ..readers.rotation import order_logs
-from ..readers.row_order import choose_row_order
-from ..readers.sources import Log, ReadOptions, detect_logs, iterate_entries, read_all, read_spans, skip_if_unreadable
+from ..readers.rotation import name_series
+from ..readers.row_order import arrange_logs, choose_row_order, has_foreign_times
+from ..readers.sources import (
+    Log,
+    ReadOptions,
+    count_logs,
+    detect_logs,
+    iterate_entries,
+    read_all,
+    read_spans,
+    skip_if_unreadable,
+)
+from ..readings import ask_lines_or_times, ask_one_or_several
+from ..tables import format_option, shorten
 from .check import check_records
 from .field_summary import describe_fields
 from .grouping import list_grouping_fields
@@ -39,13 +53,33 @@ def audit_sequences(
     cluster: Cluster | None = None,
 ) -> SequenceOutcome:
     """Audit the logs, in this process or on Spark. Raises EnvironmentProblem if a file is unreadable, or UsageError."""
-    # By `default`, each file is a run of its own. But a consumer's log may go on in another file.
-    logs = [replace(log, default="") for log in order_logs(detect_logs(paths, reading), reading, rules.order)]
+    logs = arrange_logs(detect_logs(paths, reading), reading, rules.order)
     if rules.order == "lines" and any(log.is_unordered for log in logs):
         rules = rules._replace(order=None)  # a folder does not say in which order the user means its files
-    if cluster is None:
-        return _audit_with_late_fields(logs, reading, rules, progress, None)
-    return cluster.run(logs, reading, partial(_audit_with_late_fields, logs, reading, rules, progress))
+
+    def audit(reading: ReadOptions) -> SequenceOutcome:
+        # By `default`, each file is a run of its own. But a consumer's log may go on in another file.
+        runs = logs if reading.separate and len(logs) > 1 else [replace(log, default="") for log in logs]
+        run = partial(_audit_with_late_fields, runs, reading, rules, progress)
+        return cluster.run(runs, reading, run) if cluster else run(None)
+
+    outcome = audit(reading)
+    # Sorting a table by its times also mixes it with the other logs, whose folders may stand for a lost column.
+    tables = {log.table for log in logs if log.table}
+    is_stated = reading.together or reading.separate or (rules.order and tables <= set(map(str, paths)))
+    is_mixed = outcome.rules.order == "time" and tables and count_logs(logs) > 1 and not _is_one_series(outcome)
+    if outcome.violating_kinds and is_mixed and not is_stated:
+        apart = audit(replace(reading, separate=True, notes=[], doubts=[])).verdict
+        if apart != Verdict.VIOLATED:
+            choice = ask_one_or_several(f"the answer is `violated` together, but `{apart}` apart")
+            return replace(outcome, choice=choice, is_contested=True)
+    return outcome
+
+
+def _is_one_series(outcome: SequenceOutcome) -> bool:
+    """Return whether the logs' paths differ only in dates and in values of folders, and no position starts again."""
+    series = {re.sub("=[^/]*/?", "=", name_series(log)) for log in outcome.sources}
+    return len(series) == 1 and not (outcome.counts.copies or outcome.counts.ties)
 
 
 def _audit_with_late_fields(
@@ -96,11 +130,13 @@ def check_logs(
     cluster: Cluster | None,
 ) -> SequenceOutcome:
     """Read the logs with the fields that they have now, and check them here or on Spark."""
-    order, has_row_order = choose_row_order(logs, reading, rules.order)
+    order, has_row_order, merges = choose_row_order(logs, reading, rules.order)
     if cluster:
-        cluster.require_order(logs, order)
+        cluster.require_order(logs, rules.order)
         has_row_order &= cluster.has_row_order(logs, order)
-    rules = rules._replace(order=order, has_row_order=has_row_order)
+    is_guess = order == "time" and not rules.order
+    rules = rules._replace(order=order, has_row_order=has_row_order, merges=merges, watches_lines=is_guess)
+    rules = rules._replace(has_separate_runs=reading.separate)
     survey = LogSurvey(share_stream_fields(logs, rules), reading)
     if not rules.order and all(log.format == SPANS for log in survey.logs):
         rules = rules._replace(order="time")  # spans have absolute times, and are written when they end
@@ -113,7 +149,7 @@ def check_logs(
 
         engine = f"Spark on {cluster.address}"
         with open_sequence_check(survey, cluster, progress) as check_on_spark:
-            return replace(_check_all_readings(survey, rules, check_on_spark), engine=engine, uses_spark=True)
+            return replace(_check_files(survey, rules, check_on_spark), engine=engine, uses_spark=True)
     survey.logs = read_spans(list(survey.logs), reading)
     events = read_all(survey.logs, reading, progress)
     survey.count(events.select(STATS_COLUMNS).to_batches())
@@ -125,7 +161,45 @@ def check_logs(
         counts.left_out.update(left_out)
         return counts
 
-    return _check_all_readings(survey, rules, check)
+    return _check_files(survey, rules, check)
+
+
+def _check_files(
+    survey: LogSurvey, rules: SequenceRules, run_check: Callable[[SequenceRules], SequenceCounts]
+) -> SequenceOutcome:
+    """Check the logs, and leave the choice to the user where the answer depends on how the files belong together."""
+    outcome = _check_all_readings(survey, rules, run_check)
+    counts, logs = outcome.counts, outcome.sources
+    if counts.falling_times and not _agrees_with_lines(outcome):
+        return replace(outcome, choice=ask_lines_or_times(logs), is_contested=True)
+    by_time = outcome.by_time or counts
+    rests_on_files = "files" in counts.undecided_by or any(one.file != one.other_file for one in by_time.examples)
+    if rules.order or rules.is_one_log or outcome.verdict != Verdict.INCOMPLETE or not rests_on_files:
+        return outcome
+    is_timed = rules.watches_times and all(log.form.layout.sampled_fields("time") for log in logs)
+    joining: dict[str, Any]
+    if not is_timed or rules.lacks_dates or any(log.is_unordered for log in logs):
+        joining = {"order": "lines", "logs": tuple(str(log.place) for log in logs)}
+    elif counts.has_contrary_times:
+        joining = {"order": "merge"}
+        if all(log.shares_layout for log in logs) and not by_time.findings.total():  # perhaps the parts of one table
+            merging = rules._replace(order="time", merges=True, watches_times=False)
+            merged = _check_all_readings(survey, merging, run_check)
+            if merged.verdict == Verdict.HOLDS:
+                return merged
+    elif survey.options.together or _is_one_series(outcome):
+        return _check_all_readings(survey, rules._replace(is_one_log=True), run_check)
+    else:
+        joining = {}
+    return replace(outcome, choice=ask_one_or_several("positions go back between them", **joining))
+
+
+def _agrees_with_lines(outcome: SequenceOutcome) -> bool:
+    """Return whether the verdict by the times is also that by the lines within each file."""
+    counts, kinds = outcome.counts, outcome.violating_kinds
+    if kinds == [REGRESSION]:
+        return counts.falling_positions > counts.copies  # else the lower positions may all be repeats
+    return bool(kinds) or not counts.falling_positions  # repeats and gaps are the same in any order
 
 
 def _check_all_readings(
@@ -165,6 +239,12 @@ def build_outcome(survey: LogSurvey, rules: SequenceRules, counts: SequenceCount
     reasons = [reason for stats in read for reason in stats.list_incomplete_reasons()]
     reasons += list_field_reasons(read, rules)
     reasons += reading.doubts
+    if (rules.merges or not rules.has_row_order) and has_foreign_times(survey.logs[0], reading):
+        name = survey.logs[0].form.layout.sampled_fields("time")[0]
+        reasons.append(
+            f"`{shorten(name)}` is the producer's or the broker's, so sorting by it hides the consumer's order; name "
+            f"the consumer's time with --field time=NAME, or confirm with {format_option('--field', f'time={name}')}"
+        )
     logs = [stats.as_json(files[stats.log.number]) for stats in survey.stats]
     layouts = [stats.log.form.layout for stats in read]
     time_fields = (name for log in survey.logs for name in log.form.layout.sampled_fields("time"))

@@ -87,7 +87,8 @@ class Sample(NamedTuple):
         logs = []
         for index, head in enumerate(self.heads):
             form, entries = head.read_as(reading) if detects_fields else (head.log.form, head.entries)
-            events = build_events_table(entries, form.layout, index, "")
+            layout = replace(form.layout, date_order=head.log.form.layout.date_order)
+            events = build_events_table(entries, layout, index, head.log.default)
             logs.append(replace(head.log, number=index, form=form, events=events, inside=False))
         return check_logs(logs, reading, rules, progress=lambda text: None, cluster=None)
 

@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from precede.checker.audit.execution_audit import AuditOutcome
 from precede.checker.audit.output import report
 from precede.checker.audit.output.document_types import ExecutionDocument
+from precede.checker.audit.readings import format_readings
 from precede.checker.audit.tables import shorten
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.parser import parse_trace
@@ -47,6 +48,7 @@ def render_audit_page(audited: AuditOutcome) -> str:
     return render_html(f"precede audit: {verdict}", policy, style, [
         f'<div class="audit"><section class="card audit-{verdict}"><h1>{headline}</h1>',
         _render_paragraphs(f"incomplete: {reason}" for reason in report.list_further_reasons(audited)[:MAX_LISTED]),
+        _render_paragraphs(format_readings(audited.readings)),
         _render_picture(audited),
         _render_table(report.COLUMNS, rows),
         _render_paragraphs(truncation_note),

@@ -78,6 +78,12 @@ _LOG_FIELDS: Fields = {
     **_line_count_fields("logs[].unusable_fields.*"),
 }
 
+_READING_FIELDS = {
+    "readings": (Added[list[dict]], "if the answer depends on how the files belong together: each way; else empty"),
+    "readings[].condition": (str, "when it is the right one"),
+    "readings[].command": (str, "the command that audits the logs in that way"),
+}
+
 AUDIT = Format(
     "precede-audit",
     1,
@@ -90,6 +96,7 @@ AUDIT = Format(
         "outcome": (Added[Outcome], "holds, violated or incomplete, as the exit code says; it includes --model"),
         "exit_code": (int, "the exit code of `precede audit`"),
         "answer": (Added[str], "the first line of the report"),
+        **_READING_FIELDS,
         "doubts": (
             Added[list[str]],
             "why the logs were not completely checked, each with what to do; empty if they were",
@@ -319,6 +326,7 @@ SEQUENCE_AUDIT = Format(
         "outcome": (Added[Outcome], "the same, under the name that it has in precede-audit"),
         "exit_code": (int, "the exit code of `precede audit --sequence`"),
         "answer": (str, "the first line of the report"),
+        **_READING_FIELDS,
         "doubts": (list[str], "why the logs were not completely checked, each with what to do; empty if they were"),
         "engine": (str, '"one process", or Spark with its master'),
         "sequence": (str, "the field of --sequence, which holds the position of each record"),

@@ -110,7 +110,7 @@ def _form_units(
     attributes = merge_surveys(list(files)).choose_attributes()
     partitions = count_partitions(sum(file.spans for file in files.values()))
     is_one_log = options.together or count_logs(logs[file] for file in files) == 1
-    is_one_execution = is_one_log or not _has_repeated_ids(parsed.select("spans"), partitions)
+    is_one_execution = is_one_log or not (options.separate or _has_repeated_ids(parsed.select("spans"), partitions))
 
     def build_unit(numbers: list[int]) -> _Unit:
         summaries = [files[file] for file in numbers]

@@ -1,0 +1,245 @@
+"""Audit sends and deliveries under each plausible reading of their files (see `readings`). The files are parsed once.
+
+- Files that share a process, and repeat no send's id, may be one log. If a message goes from one of them to another,
+  and they follow each other in time, they are one. Otherwise they are audited both apart and together.
+- A table is sorted by its times. If the rows of a part contradict these, it is also audited by its lines.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import chain, pairwise
+from typing import Any, NamedTuple, Protocol
+
+import numpy as np
+import pyarrow as pa
+
+from precede.checker.support.verdicts import Verdict
+from .distributed.datasets import Streams, set_columns
+from .execution_audit import AuditOptions, AuditOutcome
+from .file_relations import FileRelations, Query, follow_lines
+from .readers.read_stats import LogSurvey
+from .readers.rotation import has_only_time_of_day, name_series, order_logs
+from .readers.row_order import has_own_order
+from .readers.sources import Log
+from .readings import ONE_LOG, Choice, ask_lines_or_times, ask_one_or_several
+from .totals import Totals
+
+MAX_OVERLAP = 0.05
+"""The share of their time by which rotated files may overlap, since threads and machines log a little out of turn."""
+RowBatches = Iterator[list[dict[str, Any]]]
+"""Batches of `PARTS` rows."""
+
+
+class Events(Protocol):
+    """The `EVENTS` of all logs, in this process or on Spark."""
+
+    def relate(self, query: Query) -> Streams:
+        """Return the results of `file_relations.compare_outlines`."""
+
+    def rewrite(self, change: Callable[[pa.Table], pa.Table]) -> Events:
+        """Return the events with `change` applied to each block."""
+
+    def audit(self, joined: Mapping[str, str], options: AuditOptions, done: set[str]) -> RowBatches:
+        """Audit the executions not in `done`. `joined` gives a shared name to those that are parts of one."""
+
+
+class _Reading(NamedTuple):
+    events: Events
+    joined: Mapping[str, str]
+    options: AuditOptions
+
+    def with_rules(self, **changes: Any) -> _Reading:
+        return self._replace(options=self.options._replace(rules=self.options.rules._replace(**changes)))
+
+    def try_out(self) -> AuditOutcome:
+        """Return the outcome, without what only a report needs. Its `doubts` are the codes of its problems."""
+        options = self.options._replace(diagrams=0, is_stored=False, needs_costs=False)
+        outcome = AuditOutcome()
+        totals = Totals(outcome, max_traces=0)
+        for row in chain.from_iterable(self.events.audit(self.joined, options, set())):
+            totals.add(json.loads(row["document"]), ())
+        outcome.doubts = list(totals.finish())
+        return outcome
+
+
+class _Group(NamedTuple):
+    """Files that repeat no send's id, from the oldest to the newest if that is known."""
+
+    logs: list[Log]
+    name: str  # of their execution, if they are one
+    shares_process: bool  # whether two of their runs do
+    has_times: bool
+    has_dates: bool
+    is_successive: bool  # whether the files of each process follow each other, in a known order
+
+
+class FileReadings:
+    """Audits the likeliest reading, and compares the others with it. `order` is the user's --order."""
+
+    def __init__(self, events: Events, survey: LogSurvey, options: AuditOptions, order: str | None) -> None:
+        self._survey, self._order = survey, order
+        self._main = _Reading(events, survey.joined, options)
+        self._is_sorted_on_a_guess = order is None and options.rules.order == "time"
+        self._relations: FileRelations | None = None
+        self._groups: list[_Group] = []  # those that may each be one log
+        numbers: dict[str, int] = {}
+        names = [] if survey.options.separate else [log.default for log in survey.logs if not has_own_order(log)]
+        self._runs = {name: numbers.setdefault(survey.joined.get(name, name), len(numbers)) for name in names}
+        has_runs, merges = len(numbers) > 1, options.rules.merges
+        if not (has_runs or merges or self._is_sorted_on_a_guess) or not any(one.messages for one in survey.stats):
+            return
+        names_senders = all(log.form.layout.sampled_fields("sender") for log in survey.logs)
+        relations = self._relations = FileRelations.of(events.relate(Query(self._runs, names_senders)))
+        self._groups = list(self._list_groups(relations)) if has_runs else []
+        if merges:
+            self._main = self._merge(self._main, relations)
+        self._unordered = self._main  # with the files as `relations` numbers them
+        if self._groups and relations.has_crossing and not relations.repeats:
+            [group] = self._groups
+            if group.shares_process and group.is_successive:
+                self._main, self._groups = self._join(self._main, [group]), []
+                survey.joined = dict(self._main.joined)
+                survey.options.notes.append(f"{group.name}: they share processes, and messages go from one to another")
+
+    def audit(self, done: set[str]) -> RowBatches:
+        """Audit the executions not in `done`, under the likeliest reading."""
+        return self._main.events.audit(self._main.joined, self._main.options, done)
+
+    def compare(self, result: AuditOutcome) -> Choice | None:
+        """Return what the user must decide, if another reading does not confirm the `result` of `audit`."""
+        relations, verdict = self._relations, result.verdict
+        if relations is None:
+            return None
+        if self._is_sorted_on_a_guess and relations.contradicts_times and verdict != Verdict.INCOMPLETE:
+            by_lines = self._merge(self._unordered._replace(joined=self._main.joined), relations).try_out()
+            if by_lines.verdict != verdict and not (verdict == Verdict.VIOLATED and "cycle" in by_lines.doubts):
+                return ask_lines_or_times(self._survey.logs)
+        if verdict == Verdict.INCOMPLETE:
+            is_futile = relations.repeats or (self._survey.list_incomplete_reasons() and not relations.has_crossing)
+            return self._ask(self._groups[0], "each was checked alone") if self._groups and not is_futile else None
+        groups = [group for group in self._groups if group.shares_process]
+        # More events undo a violation only if they are about the same messages.
+        if not groups or (verdict == Verdict.VIOLATED and not relations.has_crossing):
+            return None
+        for group in groups:
+            if verdict == Verdict.HOLDS and not (group.has_dates or group.is_successive):
+                return self._ask(group, "no dates order the events of a process across them")
+        for reading in self._list_joint_readings(groups, relations):
+            if (other := reading.try_out()).verdict != verdict:
+                faulty = {
+                    one["execution"] for one in other.documents if one["verdict"] not in ("causal", "synchronous")
+                }
+                group = next((group for group in groups if group.name in faulty), groups[0])
+                return self._ask(group, f"the answer is `{other.verdict}` together, but `{verdict}` apart")
+        if not relations.repeats:
+            result.separate_logs = 0  # the verdict does not rest on that
+        return None
+
+    def _ask(self, group: _Group, finding: str) -> Choice:
+        """Return the choice, with the options under which --together puts the files of a group in order."""
+        joining: dict[str, Any] = {}
+        keeps_places = self._order == "lines" or any(log.table for log in group.logs)
+        if group.shares_process and self._main.options.rules.order != "time":
+            if group.has_times and (keeps_places or not group.is_successive):
+                joining["order"] = "merge"
+            elif not group.is_successive:
+                joining["order"] = "lines"
+        if joining.get("order") == "lines" or len(group.logs) < sum(one.messages > 0 for one in self._survey.stats):
+            joining["logs"] = tuple(str(log.place) for log in group.logs)
+        return ask_one_or_several(finding, **joining)
+
+    def _list_joint_readings(self, groups: Sequence[_Group], relations: FileRelations) -> Iterator[_Reading]:
+        if all(group.is_successive or not group.has_times for group in groups):
+            yield self._join(self._main, groups)
+            return
+        if self._order != "time":
+            yield self._join(self._merge(self._main, relations), groups)
+        if self._order == "time" or (self._order is None and relations.contradicts_times):
+            yield self._join(self._main.with_rules(order="time", has_row_order=not relations.has_ties), groups)
+
+    def _merge(self, reading: _Reading, relations: FileRelations) -> _Reading:
+        """Return the reading of `--order merge`."""
+        if relations.contradicts_times:
+            reading = reading._replace(
+                events=reading.events.rewrite(partial(follow_lines, self._runs, relations.extents))
+            )
+        return reading.with_rules(order="time", has_row_order=not relations.has_ties)
+
+    def _join(self, reading: _Reading, groups: Sequence[_Group]) -> _Reading:
+        """Return the reading in which each group is one execution. Its files are renumbered in their order."""
+        events, joined, options = reading
+        joined = {**joined, **{log.default: group.name for group in groups for log in group.logs}}
+        numbers = np.arange(len(options.files), dtype=np.int32)
+        for group in groups:
+            old = [log.number for log in group.logs]
+            numbers[old] = sorted(old)
+        options = options._replace(
+            files=[options.files[old] for old in np.argsort(numbers)],
+            partly_read=frozenset(int(numbers[old]) for old in options.partly_read),
+            logs_with_steps={int(numbers[old]): path for old, path in options.logs_with_steps.items()},
+        )
+        return _Reading(events.rewrite(partial(_renumber_files, numbers)), joined, options)
+
+    def _list_groups(self, relations: FileRelations) -> Iterator[_Group]:
+        """Yield the sets of files that may be one log. A run that repeats an id of one set goes into a later one."""
+        levels: dict[int, int] = defaultdict(int)
+        for run, earlier in relations.repeats:
+            levels[run] = max(levels[run], levels[earlier] + 1)
+        by_level = defaultdict(list)
+        for extent in relations.extents.filter(relations.extents["run"].to_numpy() >= 0).to_pylist():
+            by_level[levels[extent["run"]]].append(extent)
+        for extents in by_level.values():
+            if len({extent["run"] for extent in extents}) > 1:
+                group = self._describe_group(extents, relations.is_newest_first)
+                if group.shares_process or relations.has_crossing:
+                    yield group
+
+    def _describe_group(self, extents: list[dict[str, Any]], is_newest_first: bool) -> _Group:
+        logs = {extent["file"]: self._survey.logs[extent["file"]] for extent in extents}
+        files_of, times = defaultdict(set), defaultdict(list)
+        for extent in extents:
+            files_of[extent["process"]].add(extent["file"])
+            # The parts of a table have no order among themselves, so they share its period.
+            times[logs[extent["file"]].default] += filter(np.isfinite, (extent["earliest"], extent["latest"]))
+        periods = {name: (min(known), max(known)) for name, known in times.items() if known}
+        has_times = len(periods) == len(times)
+        has_dates = has_times and not any(has_only_time_of_day(log, periods[log.default][0]) for log in logs.values())
+        ordered = list(logs.values())
+        if has_dates:
+            ordered.sort(key=lambda log: periods[log.default], reverse=is_newest_first)
+        else:
+            ordered = self._order_by_names(ordered)
+
+        def is_successive(files: set[int]) -> bool:
+            names = {logs[file].default for file in files}
+            is_series = len({name_series(logs[file]) for file in files}) == 1
+            if len(names) == 1 or not has_dates:
+                return len(names) == 1 or (is_series and not any(log.is_unordered for log in ordered))
+            steps = pairwise(sorted(periods[name] for name in names))
+            return all(_precedes(*step, MAX_OVERLAP if is_series else 0) for step in steps)
+
+        name = f"{ordered[0].default} and {len(times) - 1:,} more"
+        shares_process = any(len({self._runs[logs[file].default] for file in files}) > 1 for files in files_of.values())
+        return _Group(ordered, name, shares_process, has_times, has_dates, all(map(is_successive, files_of.values())))
+
+    def _order_by_names(self, logs: list[Log]) -> list[Log]:
+        """Return the logs in the order that --together would give them."""
+        reading = replace(self._survey.options, together=ONE_LOG, doubts=[])
+        ordered = order_logs([replace(log, number=index) for index, log in enumerate(logs)], reading, self._order)
+        by_path = {log.path: log for log in logs}
+        return [replace(by_path[log.path], is_unordered=log.is_unordered) for log in ordered]
+
+
+def _precedes(first: tuple[float, float], second: tuple[float, float], tolerance: float) -> bool:
+    """Return whether one period ends when the next begins, give or take a share of the shorter one."""
+    (start, end), (next_start, next_end) = first, second
+    return start < next_start and end - next_start <= tolerance * min(end - start, next_end - next_start)
+
+
+def _renumber_files(numbers: Any, events: pa.Table) -> pa.Table:
+    return set_columns(events, file=numbers[events["file"].to_numpy()])

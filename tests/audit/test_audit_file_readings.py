@@ -1,0 +1,292 @@
+"""However a log is cut into files, its verdict is that of the single file, or a printed command gives it."""
+
+import json
+import random
+import shlex
+import shutil
+from datetime import datetime, timedelta
+from itertools import count
+
+import pandas as pd
+import pytest
+from hypothesis import given, seed, settings
+from hypothesis import strategies as st
+
+import precede
+from precede.checker.audit.on_spark import splits
+from precede.checker.audit.readers import encodings
+from precede.checker.cli import run
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+
+OFFSET = {"sequence": "offset"}
+START = datetime(2026, 5, 30)
+
+
+def stamp(rows, hours=4):
+    return [{"time": (START + timedelta(hours=hours * n)).isoformat()} | row for n, row in enumerate(rows)]
+
+
+def clinic(fault=None, patients=4):
+    """Return sends and deliveries. The pharmacy gets the prescription of the patient `fault` before the admission."""
+    rows = []
+    for n in range(patients):
+        steps = ["desk send admission", "ward deliver admission", "ward send prescription"]
+        steps += ["pharmacy deliver admission", "pharmacy deliver prescription"][:: -1 if n == fault else 1]
+        for service, op, topic in map(str.split, steps):
+            rows.append({"service": service, "op": op, "topic": topic, "id": f"{topic[0]}{n}"})
+    return stamp(rows)
+
+
+def meter(fault=None, records=18):
+    """Return a consumer's log of two topics. The record `fault` changes places with the next one of its topic."""
+    rows = [{"service": "meter", "topic": f"t{n % 2}", "offset": 500 * (n % 2) + n // 2} for n in range(records)]
+    if fault is not None:
+        rows[fault], rows[fault + 2] = rows[fault + 2], rows[fault]
+    return stamp(rows)
+
+
+def save(folder, files, without=()):
+    for name, rows in files.items():
+        (path := folder / name).parent.mkdir(parents=True, exist_ok=True)
+        frame = pd.DataFrame(rows).drop(columns=list(without))
+        if path.suffix in (".csv", ".parquet"):
+            (frame.to_csv if path.suffix == ".csv" else frame.to_parquet)(path, index=False)
+        else:
+            frame.to_json(path, orient="records", lines=True)
+    return folder
+
+
+def cut(rows, pattern):
+    """Return the rows by the name of their file, which may use their fields and `day`."""
+    files = {}
+    for row in rows:
+        files.setdefault(pattern.format(day=row["time"][:10], **row), []).append(row)
+    return files
+
+
+def list_files(folder):
+    return sorted(path for path in folder.rglob("*") if path.is_file())
+
+
+def codes(logs, **options):
+    """Return the exit code of an audit, followed by that of each command that it prints."""
+    result = precede.audit(logs, **options)
+    commands = [reading["command"] for reading in result.as_json()["readings"]]
+    assert all(command in str(result) for command in commands)
+    return [result.exit_code, *(run(shlex.split(command)[1:]) for command in commands)]
+
+
+NAMES = ["{word}.log", "{word}/{word}.csv", "app.log.{n}", "part-0000{n}.parquet", "{word}/part-0.parquet"]
+NAMES += ["zone={word}/rows.json", "seed={n}/app.log", "{n}/{word}.jsonl", "app-2026-01-0{n}.log", "{word}"]
+
+
+@pytest.mark.slow
+def test_a_log_that_is_cut_at_random_never_gets_the_opposite_verdict(tmp_path):
+    folders = (tmp_path / f"case{n}" for n in count())
+
+    @seed(0)
+    @settings(max_examples=150, deadline=None, database=None)
+    @given(st.integers(0, 10**6), st.sets(st.sampled_from(["period", "service", "topic"]), min_size=1, max_size=2))
+    def check(number, by):
+        rng, folder = random.Random(number), next(folders)
+        is_faulty = rng.random() < 0.5
+        make, places, options = rng.choice([(clinic, 4, {}), (clinic, 4, {}), (meter, 16, OFFSET)])
+        rows = make(rng.randrange(places) if is_faulty else None)
+        cuts, pieces = rng.sample(range(1, len(rows)), rng.choice([1, 2])), {}
+        for n, row in enumerate(rows):
+            traits = row | {"period": sum(n >= one for one in cuts)}
+            pieces.setdefault(tuple(traits[name] for name in by), []).append(row)
+        pattern, numbers = rng.choice(NAMES), rng.sample(range(1, 10), len(pieces))
+        names = [pattern.format(n=n, word="".join(rng.choices("bcdfgxyz", k=8))) for n in numbers]
+        expected = precede.audit(save(folder / "whole", {"one.csv": rows}), **options).exit_code
+        assert expected == 12 * is_faulty
+        save(folder / "cut", dict(zip(names, pieces.values(), strict=True)))
+        found = codes(rng.choice([folder / "cut", list_files(folder / "cut")]), **options)
+        assert found == [expected] or found[:2] == [3, expected], names
+
+    check()
+
+
+# One log or several
+
+
+@pytest.mark.parametrize("pattern", ["{topic}.csv", "{topic}/part-0.parquet", "seed={topic}/events.csv"])
+@pytest.mark.parametrize(("fault", "expected"), [(None, [0]), (2, [3, 12, 0])])
+def test_a_file_for_each_topic(tmp_path, pattern, fault, expected):
+    assert codes(save(tmp_path, cut(clinic(fault), pattern))) == expected
+
+
+def test_ids_that_count_for_each_topic_make_no_separate_runs(tmp_path):
+    rows = [row | {"id": row["id"][1:]} for row in clinic(2)]
+    assert codes(save(tmp_path, cut(rows, "{topic}.csv"))) == [3, 12, 0]
+
+
+def test_a_second_run_does_not_hide_the_fault_of_the_first(tmp_path):
+    assert codes(save(tmp_path, cut(clinic(), "a/{topic}.csv") | cut(clinic(2), "b/{topic}.csv"))) == [3, 12, 0]
+
+
+@pytest.mark.parametrize("pattern", ["{}.csv", "seed={}/events.csv", "rate={}/events.parquet", "service={}/a.csv"])
+@pytest.mark.parametrize(("fault", "expected"), [(None, 0), (2, 12)])
+def test_runs_that_repeat_their_ids_keep_their_verdict(tmp_path, pattern, fault, expected):
+    report = precede.audit(save(tmp_path, {pattern.format(1): clinic(), pattern.format(2): clinic(fault)})).as_json()
+    assert (report["exit_code"], report["executions_total"]) == (expected, 2)
+
+
+@pytest.mark.parametrize("fault", [None, 2])
+def test_without_fine_times_nothing_interleaves_the_topics(tmp_path, fault):
+    coarse = [row | {"time": row["time"][:7] + "-01"} for row in clinic(fault)]
+    assert codes(save(tmp_path, cut(coarse, "{topic}.csv"))) == [3, 3, 0]
+    assert "no dates order" in str(precede.audit(save(tmp_path, cut(coarse, "{topic}.csv"), without=["time"])))
+
+
+@pytest.mark.parametrize("without", [[], ["time"]])
+@pytest.mark.parametrize("names", [("app.log.1", "app.log"), ("app-2026-05-30.log", "app-2026-05-31.log")])
+def test_a_message_under_way_joins_rotated_files(tmp_path, names, without):
+    for fault, expected in (None, []), (1, [(names[0], 9)]):
+        save(tmp_path, {names[0]: clinic(fault)[:9], names[1]: clinic(fault)[9:]}, without)
+        [execution] = precede.audit(tmp_path).as_json()["executions"]
+        places = [(one["example"]["file"], one["example"]["line"]) for one in execution["groups"]]
+        assert execution["well_formed"] and places == [(str(tmp_path / name), line) for name, line in expected]
+
+
+@pytest.mark.parametrize("pattern", ["app-{day}.log", "{day}/app.log", "day={day}/app.log"])
+def test_a_step_back_from_one_day_to_the_next(tmp_path, pattern):
+    assert codes(save(tmp_path, cut(meter(4), pattern)), **OFFSET) == [12]
+
+
+def test_runs_of_two_days_that_start_again_are_not_violated(tmp_path):
+    again = stamp([{"offset": n % 6} for n in range(12)])
+    assert codes(save(tmp_path, cut(again, "app-{day}.log")), **OFFSET) == [3, 12, 0]
+
+
+@pytest.mark.parametrize("order", [None, "time"])
+def test_folders_that_stand_for_a_lost_column(tmp_path, order):
+    save(tmp_path, cut(meter(), "{topic}/part-0.parquet"), without=["topic"])
+    assert codes(tmp_path, order=order, **OFFSET) == [3, 12, 0]
+
+
+# Lines or times
+
+DAYS = "day={day}/part-00000.parquet"
+
+
+def swap(rows, first, second):
+    rows[first], rows[second] = rows[second], rows[first]
+    return rows
+
+
+@pytest.mark.parametrize(
+    ("rows", "options", "expected"),
+    [
+        (swap(meter(), 0, 2), OFFSET, [3, 0, 12]),  # the times are the events' own
+        (swap(meter(0), 0, 2), OFFSET, [3, 12, 0]),  # the clock went back
+        (swap(meter(), 0, 1), OFFSET, [0]),
+        (swap(clinic(), 3, 4), {}, [3, 0, 12]),
+        (swap(clinic(0), 3, 4), {}, [3, 12, 0]),
+        (swap(clinic(2), 3, 4), {}, [12]),
+        (clinic()[::-1], {}, [0]),
+    ],
+)
+def test_rows_that_contradict_their_times(tmp_path, rows, options, expected):
+    save(tmp_path, cut(rows, DAYS))
+    assert codes(tmp_path, **options) == codes(list_files(tmp_path)[::-1], **options) == expected
+
+
+def test_kafkas_timestamp_does_not_sort_a_fault_away(tmp_path):
+    rows = [row | {"timestamp": row["time"], "timestampType": 0} for row in swap(meter(), 0, 2)]
+    save(tmp_path, cut(rows, DAYS), without=["time"])
+    assert "confirm with --field time=timestamp" in precede.audit(tmp_path, order="time", **OFFSET).json["answer"]
+    assert codes(tmp_path, order="time", field="time=timestamp", **OFFSET) == [0]
+
+
+# Patterns of a shell, and files that are not read
+
+
+@pytest.mark.parametrize("pattern", ["*", "*/*.parquet"])
+@pytest.mark.parametrize(("rows", "options", "expected"), [(clinic(2), {}, 12), (meter(), OFFSET, 0)])
+def test_a_pattern_reads_a_table_as_its_folder(tmp_path, pattern, rows, options, expected):
+    files = cut(rows, "topic={topic}/part-00000.parquet") | {"_temporary/part-00001.parquet": rows}
+    (save(tmp_path, files, without=["topic"]) / "_SUCCESS").touch()
+    assert codes(sorted(tmp_path.glob(pattern)), **options) == [expected]
+
+
+def test_a_delta_table_whose_folders_lack_their_fields_is_refused(tmp_path):
+    files = cut(clinic(2), "{topic}/part-00000-{topic}.parquet")
+    save(tmp_path, files | {"_delta_log/0.json": [{"add": {"path": name}} for name in files]})
+    with pytest.raises(EnvironmentProblem, match="audit it as a DataFrame"):
+        precede.audit(tmp_path)
+
+
+def test_the_checkpoint_inside_a_sink_is_no_part_of_it(tmp_path):
+    files = cut(meter(), "part-00000-{day}.json")
+    checkpoint = {f"state/{name}": [{"id": 1}] for name in ("metadata", "offsets/0", "commits/0")}
+    save(tmp_path, files | checkpoint | {"_spark_metadata/0": [{"path": name} for name in files]})
+    assert codes(tmp_path, **OFFSET) == codes(sorted(tmp_path.iterdir()), **OFFSET) == [0]
+
+
+@pytest.mark.parametrize("format", ["zip", "tar", "gztar"])
+def test_an_archive_must_be_unpacked(tmp_path, format):
+    save(tmp_path, {"logs/new.log": clinic(), "old/old.log": clinic(2)})
+    archive = shutil.make_archive(tmp_path / "logs/old", format, tmp_path / "old")
+    report = precede.audit(tmp_path / "logs").as_json()
+    assert report["exit_code"] == 3 and "unpack it" in report["answer"]
+    with pytest.raises(EnvironmentProblem, match="unpack it"):
+        precede.audit(archive)
+
+
+# Day or month first
+
+
+def respell(rows, notation):
+    return [row | {"time": datetime.fromisoformat(row["time"]).strftime(notation)} for row in rows]
+
+
+@pytest.mark.parametrize("notation", ["%m/%d/%Y %H:%M:%S", "%d/%m/%Y %H:%M:%S", "%m-%d-%y %H:%M:%S"])
+@pytest.mark.parametrize("write", [json.dumps, "{time} INFO handled topic={topic} offset={offset}".format_map])
+def test_all_files_have_one_order_of_day_and_month(tmp_path, notation, write):
+    lines = [write(row) + "\n" for row in respell(meter(), notation)]
+    for start, name in (0, "app.log.2"), (6, "app.log.1"), (12, "app.log"):
+        (tmp_path / name).write_text("".join(lines[start : start + 6]))
+    assert codes(tmp_path, **OFFSET) == [0]
+
+
+def test_a_clock_of_twelve_hours_does_not_reverse_the_files(tmp_path):
+    rows = respell(meter(), "%m/%d/%Y %I:%M:%S")  # each day runs from 12:00 to 08:00
+    save(tmp_path, {"app.log.1": rows[:6], "app.log": rows[6:]})
+    assert codes(tmp_path, **OFFSET) + codes(tmp_path, order="lines", **OFFSET) == [3, 0]
+
+
+def test_all_blocks_of_a_file_have_one_order_of_day_and_month(tmp_path, monkeypatch):
+    monkeypatch.setattr(encodings, "BLOCK_SIZE", 200)
+    save(tmp_path, {"app.log": respell(meter(), "%m/%d/%Y %H:%M:%S")})
+    assert codes(tmp_path, order="time", **OFFSET) == [0]
+
+
+def test_rising_dates_count_for_more_than_a_short_span(tmp_path):
+    rows = [row | {"time": f"{'6/2' if n == 4 else '5/3'}/2026 09:00:0{n}"} for n, row in enumerate(clinic(0, 1))]
+    assert codes(save(tmp_path, {"app.csv": rows})) == codes(tmp_path, order="time") == [12]
+
+
+def test_dates_that_fit_both_orders_do_not_sort_the_files(tmp_path):
+    old, new = respell(meter()[:6], "05/03/2026 %H:%M"), respell(meter()[6:12], "06/02/2026 %H:%M")
+    assert codes(save(tmp_path, {"app.log.1": old, "app.log": new}), **OFFSET) == [0]
+    with pytest.raises(UsageError, match="the day or the month first"):
+        precede.audit(tmp_path, order="time", **OFFSET)
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(
+    ("files", "options", "expected"),
+    [
+        (cut(clinic(2), "{topic}.csv"), {}, 3),
+        ({"app.log.1": clinic(1)[:9], "app.log": clinic(1)[9:]}, {}, 12),
+        (cut(swap(clinic(), 3, 4), "day={day}/part-00000.json"), {}, 3),
+        (cut(swap(meter(), 0, 2), DAYS), OFFSET, 3),
+        (cut(swap(meter(), 0, 2), DAYS), OFFSET | {"order": "lines"}, 12),
+        ({"a.csv": meter(), "b.csv": meter()}, OFFSET | {"separate": True}, 0),
+    ],
+)
+def test_spark_compares_the_same_readings(spark, tmp_path, monkeypatch, files, options, expected):
+    monkeypatch.setattr(splits, "SPLIT_BYTES", 350)  # the two swapped lines are in different blocks
+    local, remote = (precede.audit(save(tmp_path, files), spark=one, **options).as_json() for one in (None, spark))
+    assert (remote["exit_code"], remote["answer"], remote["readings"]) == (expected, local["answer"], local["readings"])
