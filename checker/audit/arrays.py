@@ -102,9 +102,9 @@ def distinct_pairs(first: Array, second: Array) -> tuple[Array, Array]:
 def accumulate_maxima(values: Array, group: Array, place: Array) -> Array:
     """Return for each value the greatest of its `group` up to its `place`. NaN counts as the least value."""
     order = np.lexsort((place, group))
-    distinct, ranks = np.unique(np.where(np.isnan(values), -np.inf, values)[order], return_inverse=True)
-    # Each group's ranks are lifted above those of the group before, so that one running maximum serves all.
-    lift = np.cumsum(np.diff(group[order], prepend=0) != 0) * len(distinct)
+    # Complex numbers compare by their real part first. With a rising number for each group, one pass serves all.
+    pairs = np.cumsum(np.diff(group[order], prepend=0) != 0).astype(complex)
+    pairs.imag = np.where(np.isnan(values), -np.inf, values)[order]
     maxima = np.empty(len(values))
-    maxima[order] = distinct[np.maximum.accumulate(ranks + lift) - lift]
+    maxima[order] = np.maximum.accumulate(pairs).imag
     return maxima

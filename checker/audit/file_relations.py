@@ -16,10 +16,12 @@ import pyarrow.compute as pc
 
 from .arrays import accumulate_maxima, is_valid
 from .distributed.datasets import Block, Streams, drop_repeats, pass_on, restore_columns, set_columns
-from .distributed.partitioning import hash_strings, scatter
+from .distributed.partitioning import hash_numbers, hash_strings, scatter
 from .execution import Array, dictionary_encode
-from .readers.span_outlines import hash_rows
+from .readers.sources import MAX_LOGS
 from .tables import EVENTS, OTHER, SEND
+
+OWNER_BITS = MAX_LOGS.bit_length()
 
 
 class Query(NamedTuple):
@@ -63,7 +65,9 @@ def _read(table: pa.Table, *names: str) -> list[Array]:
     return [table[name].to_numpy() for name in names]
 
 
-def _hash_names(column: pa.ChunkedArray) -> Array:
+def _hash_names(column: pa.ChunkedArray) -> Array | int:
+    if column.null_count == len(column):
+        return -1
     names, indices = dictionary_encode(column)
     return np.asarray(np.append(hash_strings(names), -1)[indices])
 
@@ -86,7 +90,7 @@ def outline_events(query: Query, partitions: int, block: Block) -> Iterator[Bloc
     run, process = _identify_processes(events, query.runs)
     file, time, kind = _read(events, "file", "time", "kind")
     yield Block("extents", 0, _measure_extents(events, run, process))
-    moments = hash_rows(process, time.view(np.int64))
+    moments = hash_numbers(process + time.view(np.int64))
     yield from _address("times", pa.table({"hash": moments, "file": file}).filter(np.isfinite(time)), partitions)
     if any(query.runs.values()):
         ids = hash_strings(events["message"])
@@ -97,13 +101,16 @@ def outline_events(query: Query, partitions: int, block: Block) -> Iterator[Bloc
 
 
 def _address(stream: str, table: pa.Table, partitions: int) -> Iterator[Block]:
+    if partitions == 1:
+        return iter([Block(stream, 0, table)])
     return scatter(stream, table, table["hash"].to_numpy() % partitions)
 
 
 def _measure_extents(events: pa.Table, run: Array, process: Array) -> pa.Table:
     file, line, time = _read(events, "file", "line", "time")
     _, group = dictionary_encode(pa.array(process + file))
-    order = np.lexsort((line, np.isnan(time), group))
+    keys = 2 * group + np.isnan(time)  # the rows are in the order of the lines; those without a time go last
+    order = np.argsort(keys.astype(np.min_scalar_type(keys.max(initial=0))), kind="stable")
     is_first = np.diff(group[order], prepend=-1) != 0
     starts = np.flatnonzero(is_first)
     # A handler's line is written at its end, so it says nothing about the order of the starts.
@@ -136,6 +143,13 @@ def compare_outlines(partition: int, streams: Streams) -> Iterator[Block]:
 
 def _select_shared(table: pa.Table, owner: str) -> pa.Table:
     """Return the rows whose `hash` occurs with several values of the column `owner`."""
+    # Usually few do. Sorting numbers with the owner in their low bits finds the candidates quicker than a hash table.
+    prefixes = table["hash"].to_numpy() >> OWNER_BITS
+    packed = np.sort(prefixes << OWNER_BITS | table[owner].to_numpy())
+    steps = packed[1:] ^ packed[:-1]
+    candidates = packed[1:][(steps > 0) & (steps < 2**OWNER_BITS)] >> OWNER_BITS
+    if len(candidates) < table.num_rows / 100:
+        table = table.filter(pc.is_in(pa.array(prefixes), pa.array(candidates)))
     distinct, code = dictionary_encode(table["hash"])
     owners, any_owner = table[owner].to_numpy(), np.zeros(len(distinct), np.int64)
     any_owner[code] = owners
