@@ -102,6 +102,7 @@ class AuditOptions(NamedTuple):
     logs_with_steps: Mapping[int, Path] = {}  # by index: the logs beside which the runtime has recorded its steps
     needs_costs: bool = True  # whether to compute the bytes that ordering algorithms would add
     step_files: Sequence[FileDigest] = ()  # on a cluster: the files of those steps, as the driver sees them
+    whole_partitions: int = 2  # on a cluster: an execution with the events of so many partitions still goes to one task
 
 
 def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:

@@ -58,7 +58,8 @@ class _Reading(NamedTuple):
 
     def try_out(self) -> AuditOutcome:
         """Return the outcome, without what only a report needs. Its `doubts` are the codes of its problems."""
-        options = self.options._replace(diagrams=0, is_stored=False, needs_costs=False)
+        # Joined files may just exceed the size from which Spark divides an execution, which costs several times more.
+        options = self.options._replace(diagrams=0, is_stored=False, needs_costs=False, whole_partitions=4)
         outcome = AuditOutcome()
         totals = Totals(outcome, max_traces=0)
         for row in chain.from_iterable(self.events.audit(self.joined, options, set())):
@@ -122,6 +123,10 @@ class FileReadings:
         if verdict == Verdict.INCOMPLETE:
             is_futile = relations.repeats or (self._survey.list_incomplete_reasons() and not relations.has_crossing)
             return self._ask(self._groups[0], "each was checked alone") if self._groups and not is_futile else None
+        return self._compare_with_joined(result, relations)
+
+    def _compare_with_joined(self, result: AuditOutcome, relations: FileRelations) -> Choice | None:
+        verdict = result.verdict
         groups = [group for group in self._groups if group.shares_process]
         # More events undo a violation only if they are about the same messages.
         if not groups or (verdict == Verdict.VIOLATED and not relations.has_crossing):
@@ -129,7 +134,10 @@ class FileReadings:
         for group in groups:
             if verdict == Verdict.HOLDS and not (group.has_dates or group.is_successive):
                 return self._ask(group, "no dates order the events of a process across them")
-        for reading in self._list_joint_readings(groups, relations):
+        # If each file finishes all its messages before the next one begins, none can be overtaken from there.
+        is_settled = _leaves_nothing_open(result) and all(group.is_successive for group in groups)
+        is_settled &= not relations.has_crossing
+        for reading in () if is_settled else self._list_joint_readings(groups, relations):
             if (other := reading.try_out()).verdict != verdict:
                 faulty = {
                     one["execution"] for one in other.documents if one["verdict"] not in ("causal", "synchronous")
@@ -233,6 +241,12 @@ class FileReadings:
         ordered = order_logs([replace(log, number=index) for index, log in enumerate(logs)], reading, self._order)
         by_path = {log.path: log for log in logs}
         return [replace(by_path[log.path], is_unordered=log.is_unordered) for log in ordered]
+
+
+def _leaves_nothing_open(result: AuditOutcome) -> bool:
+    """Return whether every message was delivered and compared, and only within processes."""
+    is_open = any(document["undelivered"] or document["not_compared"] for document in result.documents)
+    return not (is_open or result.rules.key or result.key_field) and len(result.documents) == result.executions
 
 
 def _precedes(first: tuple[float, float], second: tuple[float, float], tolerance: float) -> bool:

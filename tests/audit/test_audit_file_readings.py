@@ -121,6 +121,12 @@ def test_ids_that_count_for_each_topic_make_no_separate_runs(tmp_path):
     assert codes(save(tmp_path, cut(rows, "{topic}.csv"))) == [3, 12, 0]
 
 
+def test_a_message_of_one_file_is_overtaken_in_the_next(tmp_path):
+    rows = [row | {"to": "ward, pharmacy" if row["topic"] == "admission" else "pharmacy"} for row in clinic()]
+    del rows[9]  # the pharmacy never gets the last prescription of the first file
+    assert codes(save(tmp_path, {"b.csv": rows[:9], "a.csv": rows[9:]})) == [3, 12, 0]
+
+
 def test_a_second_run_does_not_hide_the_fault_of_the_first(tmp_path):
     assert codes(save(tmp_path, cut(clinic(), "a/{topic}.csv") | cut(clinic(2), "b/{topic}.csv"))) == [3, 12, 0]
 

@@ -190,7 +190,7 @@ SLOW_MODES = [
     Mode("claims --findings", {"--pages": "pages"}),
     Mode("readings RST-1b --list"),
     Mode("findings"),
-    Mode("audit log.csv", {"--model": "rst"}, NO_SPARK | NO_PARSER | NO_REPLICAS | NO_DIAGRAM),
+    Mode("audit log.csv", {"--model": "rst"}, NO_SPARK | NO_PARSER | NO_REPLICAS | NO_DIAGRAM | ONE_RUN),
     Mode("audit log.csv --follow", unseen=ONE_LOG | NO_DIAGRAM),
     Mode(
         "audit log.csv --sequence offset",

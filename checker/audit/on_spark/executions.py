@@ -44,23 +44,24 @@ def audit_executions(
     """Audit the executions not in `done`, given the cached stream "rows" with their `EVENTS`, and yield batches."""
     options = options._replace(is_long=sum(one.events for one in executions) > LONG_LOG_EVENTS)
     pending = [one for one in executions if one.name not in done]
-    batches = list(_group((one for one in pending if not _is_large(one)), MAX_BATCH_EVENTS, MAX_BATCH_EXECUTIONS))
-    batches += [[one] for one in pending if _is_large(one)]
+    small = (one for one in pending if not _is_large(one, options))
+    batches = list(_group(small, MAX_BATCH_EVENTS, MAX_BATCH_EXECUTIONS))
+    batches += [[one] for one in pending if _is_large(one, options)]
     finished = len(executions) - len(pending)
     has_one_batch = len(batches) == 1 and not finished
     for batch, batch_events in zip(batches, [events] if has_one_batch else _separate(events, batches), strict=True):
         size = sum(one.events for one in batch)
         progress(f"{finished:,} of {len(executions):,} executions, now {len(batch):,} with {size:,} events")
-        if _is_large(batch[0]):
+        if _is_large(batch[0], options):
             yield [_audit_large(batch_events, batch[0], options, progress)]
         else:
             yield _audit_whole(batch_events, batch, options)
         finished += len(batch)
 
 
-def _is_large(execution: ExecutionSize) -> bool:
+def _is_large(execution: ExecutionSize, options: AuditOptions) -> bool:
     """Return whether an execution is worth dividing, which takes many jobs."""
-    return execution.events > 2 * partitioning.PARTITION_EVENTS
+    return execution.events > options.whole_partitions * partitioning.PARTITION_EVENTS
 
 
 def _group(executions: Iterable[ExecutionSize], max_events: int, max_executions: int) -> Iterator[Executions]:

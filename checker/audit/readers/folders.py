@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -77,8 +78,8 @@ def list_files(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) ->
         for file, names in found.items():
             below[file] = min(names, below.get(file, names), key=len)
     places = {file: find_table(file) for file in below}
-    files = _drop_hidden(below, places, reading)
-    parts = [file for file in files if _is_named_as_part(file)]
+    parts = _list_parts(below, places)
+    files = _drop_hidden(below, {places[file].table for file in parts}, reading)
     tables = {file: places[file].table for file in files if PART_NAME.match(file.name) or ".parquet" in file.name}
     require_live_files([file for file in below if below[file]], files, tables, reading)
     if not files:
@@ -94,11 +95,8 @@ def list_files(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) ->
     return list(map(describe, files))
 
 
-def _drop_hidden(
-    below: Mapping[LogPath, Sequence[str]], places: Mapping[LogPath, TablePart], reading: ReadOptions
-) -> list[LogPath]:
+def _drop_hidden(below: Mapping[LogPath, Sequence[str]], tables: set[str], reading: ReadOptions) -> list[LogPath]:
     """Return the files that count, and note the others. Outside a table, a log may be called `__main__.log`."""
-    tables = {places[file].table for file in below if _is_named_as_part(file) and not is_hidden(file.name)}
     paths = {file: to_pure_path(file) for file in below}
     # A stream of Spark may keep its checkpoint, a folder of any name, inside the table that it writes.
     checkpoints = {path.parent for path in paths.values() if path.name == "metadata"}
@@ -121,9 +119,17 @@ def _drop_hidden(
     return files
 
 
-def _is_named_as_part(file: LogPath) -> bool:
-    path = to_pure_path(file)
-    return bool(PART_NAME.match(file.name)) or ("=" in path.parent.name and TEXT_SUFFIXES.isdisjoint(path.suffixes))
+def _list_parts(below: Mapping[LogPath, Sequence[str]], places: Mapping[LogPath, TablePart]) -> list[LogPath]:
+    """Return the files that are named as parts. One folder `name=value` that the user has named makes no table."""
+    with_fields = {(place.table, *place.fields.items()) for place in places.values() if place.fields}
+    folders = Counter(table for table, *_ in with_fields)
+    parts = []
+    for file, names in below.items():
+        has_field = places[file].fields and (len(names) > 1 or folders[places[file].table] > 1)
+        is_rows = TEXT_SUFFIXES.isdisjoint(to_pure_path(file).suffixes) and not is_hidden(file.name)
+        if PART_NAME.match(file.name) or (has_field and is_rows):
+            parts.append(file)
+    return parts
 
 
 def _split_path(file: LogPath) -> list[str]:

@@ -209,7 +209,8 @@ def _detect_file(file: FoundFile, reading: ReadOptions) -> LogFormat:
         raise EnvironmentProblem(f"{path}: precede does not read this format; {advice}")
     form = detection.detect_format(path, reading)
     place = find_table(path)
-    return part_files.add_folder_fields(path, form, place, reading) if place.fields else form
+    has_fields = place.fields and (file.part or form.format != SPANS)
+    return part_files.add_folder_fields(path, form, place, reading) if has_fields else form
 
 
 def _detect_table(
