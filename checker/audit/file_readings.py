@@ -128,8 +128,10 @@ class FileReadings:
     def _compare_with_joined(self, result: AuditOutcome, relations: FileRelations) -> Choice | None:
         verdict = result.verdict
         groups = [group for group in self._groups if group.shares_process]
-        # More events undo a violation only if they are about the same messages.
-        if not groups or (verdict == Verdict.VIOLATED and not relations.has_crossing):
+        # More events undo a violation only if they are about the same messages. Among several runs, ids do not tell.
+        has_whole_run = any(one["early_deliveries"] and not one["undelivered"] for one in result.documents)
+        may_be_undone = relations.has_crossing and not (relations.repeats and has_whole_run)
+        if not groups or (verdict == Verdict.VIOLATED and not may_be_undone):
             return None
         for group in groups:
             if verdict == Verdict.HOLDS and not (group.has_dates or group.is_successive):
@@ -209,7 +211,8 @@ class FileReadings:
 
     def _describe_group(self, extents: list[dict[str, Any]], is_newest_first: bool) -> _Group:
         logs = {extent["file"]: self._survey.logs[extent["file"]] for extent in extents}
-        files_of, times = defaultdict(set), defaultdict(list)
+        files_of: dict[int, set[int]] = defaultdict(set)
+        times: dict[str, list[float]] = defaultdict(list)
         for extent in extents:
             files_of[extent["process"]].add(extent["file"])
             # The parts of a table have no order among themselves, so they share its period.

@@ -1,7 +1,7 @@
 """Find out what the files of an audit have in common: processes, times and message ids.
 
 The work is a map (`outline_events`) and a reduce (`compare_outlines`), so that it is the same in one process and on
-Spark. Names are replaced by hashes. A *run* is the number of an execution that only its files set apart from the
+Spark. Names are replaced by hashes. The `run` is the number of an execution that only its files set apart from the
 others. It is -1 where the rows name their execution.
 """
 

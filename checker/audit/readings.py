@@ -1,4 +1,4 @@
-"""The *readings* of a set of files: the ways in which their rows may belong together, each with its command.
+"""The readings of a set of files: the ways in which their rows may belong together, each with its command.
 
 Where precede has to guess among them, it gives a verdict only if they agree. Otherwise the user gets a `Choice`.
 """

@@ -79,7 +79,7 @@ _LOG_FIELDS: Fields = {
 }
 
 _READING_FIELDS = {
-    "readings": (Added[list[dict]], "if the answer depends on how the files belong together: each way; else empty"),
+    "readings": (Added[list[Any]], "if the answer depends on how the files belong together: each way; else empty"),
     "readings[].condition": (str, "when it is the right one"),
     "readings[].command": (str, "the command that audits the logs in that way"),
 }
