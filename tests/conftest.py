@@ -24,7 +24,7 @@ import pytest
 pytest.register_assert_rewrite("tests.common")  # before its first import, so that its assertions show their values
 
 from precede.checker.core.bounds import Bounds  # noqa: E402
-from tests.common.support import java, platforms, sampling, shared_spark, tiers  # noqa: E402
+from tests.common.support import java, platforms, released, sampling, shared_spark, tiers  # noqa: E402
 from tests.common.support.browser import start_browser, unavailable_reason  # noqa: E402
 
 if TYPE_CHECKING:
@@ -137,6 +137,12 @@ def own_imports(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
         file = getattr(module, "__dict__", {}).get("__file__")
         if isinstance(file, str) and Path(file).parent in added:
             del sys.modules[name]
+
+
+@pytest.fixture(scope="session")
+def exploration(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The folder of `precede explore ks --sends 2`, as release 0.5 wrote it. Tests must not change it."""
+    return released.unpack_folders("0.5-90b4871", tmp_path_factory.mktemp("released")) / "explore"
 
 
 @pytest.fixture(scope="module")

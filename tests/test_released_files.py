@@ -3,7 +3,6 @@
 import json
 import os
 import shlex
-import shutil
 import subprocess
 import sys
 from functools import cache
@@ -14,8 +13,8 @@ import pytest
 
 from precede import read_trace
 from precede.checker.cli import cli, run
+from tests.common.support.released import copy_samples
 
-RELEASED = Path(__file__).parent / "released"
 FREE_FIELDS = {"tool", "seconds", "processor_seconds", "peak_memory_bytes", "note", "notes", "file"}
 """Fields that may differ between releases: the version, measurements, text for people, and where a source lies."""
 
@@ -39,7 +38,7 @@ since_0_10 = pytest.mark.parametrize("in_copy_of_samples", RELEASES[5:], indirec
 
 @pytest.fixture(autouse=True, params=RELEASES)
 def in_copy_of_samples(request, tmp_path, monkeypatch):
-    monkeypatch.chdir(shutil.copytree(RELEASED / request.param, tmp_path / "samples"))
+    monkeypatch.chdir(copy_samples(request.param, tmp_path / "samples"))
 
 
 def run_for_json(*arguments):

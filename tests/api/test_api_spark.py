@@ -13,7 +13,6 @@ from precede.checker.spark.job_tags import JobTag
 from precede.checker.spark.masters import resolve_master
 from precede.checker.support.errors import UsageError
 
-RELEASED = Path(__file__).parents[1] / "released" / "0.5-90b4871" / "explore"
 BAD = Path(__file__).parents[1] / "cases" / "spark" / "_bad.ndjson"
 COUNT = "SELECT count(*) FROM states"
 
@@ -27,20 +26,20 @@ def snapshot(spark):
 
 
 @pytest.mark.external
-def test_a_query_leaves_the_views_and_settings_of_the_session(spark):
+def test_a_query_leaves_the_views_and_settings_of_the_session(spark, exploration):
     spark.range(3).createOrReplaceTempView("states")
     before = snapshot(spark)
-    assert query(RELEASED, COUNT, spark=spark).rows == query(RELEASED, COUNT).rows != [[3]]
+    assert query(exploration, COUNT, spark=spark).rows == query(exploration, COUNT).rows != [[3]]
     assert snapshot(spark) == before and spark.table("states").count() == 3
 
 
-def test_a_command_uses_the_running_session(spark, capsys):
+def test_a_command_uses_the_running_session(spark, capsys, exploration):
     assert resolve_master(None) == "local[2]"
     with pytest.warns(UserWarning, match="local.7. is ignored"):
-        assert run(["query", str(RELEASED), "SELECT 1", "--engine", "spark", "--master", "local[7]"]) == 0
+        assert run(["query", str(exploration), "SELECT 1", "--engine", "spark", "--master", "local[7]"]) == 0
     assert spark.range(3).count() == 3
     with pytest.raises(UsageError, match="exclude each other"):
-        query(RELEASED, COUNT, spark=spark, master="local")
+        query(exploration, COUNT, spark=spark, master="local")
 
 
 @pytest.mark.external
@@ -52,13 +51,13 @@ def test_an_exploration_runs_on_the_session(spark, tmp_path, monkeypatch):
 
 
 @pytest.mark.external
-def test_two_threads_share_the_session(spark, tmp_path):
+def test_two_threads_share_the_session(spark, tmp_path, exploration):
     explore("rst", sends=1, out=tmp_path / "small")
     before = snapshot(spark)
     with ThreadPoolExecutor() as pool:
         audited = pool.submit(audit, BAD, spark=spark)
-        counts = [pool.submit(query, folder, COUNT, spark=spark) for folder in (RELEASED, tmp_path / "small")]
-    assert [count.result().rows for count in counts] == [query(RELEASED, COUNT).rows, [[25]]]
+        counts = [pool.submit(query, folder, COUNT, spark=spark) for folder in (exploration, tmp_path / "small")]
+    assert [count.result().rows for count in counts] == [query(exploration, COUNT).rows, [[25]]]
     assert audited.result().as_json() == audit(BAD).as_json() | {"engine": "Spark on local[2]"}
     assert snapshot(spark) == before
 

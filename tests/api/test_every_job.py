@@ -8,7 +8,6 @@ import json
 import re
 import shlex
 import shutil
-from pathlib import Path
 
 import click
 import pytest
@@ -20,8 +19,8 @@ from precede.checker.support.verdicts import Verdict
 from precede.models import Step
 from precede.models.rst import RST
 from precede.models.sa import SA
+from tests.common.support.released import copy_samples
 
-RELEASED = Path(__file__).parents[1] / "released" / "0.7-39dc329b"
 STUDIES = [f"study {name}" for name in ("jang", "prs", "sa", "gk", "ks")]
 FUNCTIONS = {
     "prove": ["prove", "prove_claims"],
@@ -131,7 +130,9 @@ def test_every_job_has_a_case():
 
 @pytest.fixture
 def inputs(tmp_path, monkeypatch):
-    monkeypatch.chdir(shutil.copytree(RELEASED, tmp_path / "inputs", ignore=shutil.ignore_patterns("nodes", "audit")))
+    monkeypatch.chdir(copy_samples("0.7-39dc329b", tmp_path / "inputs"))
+    for name in ("nodes", "audit"):
+        shutil.rmtree(name)
 
 
 def drop_measurements(document):

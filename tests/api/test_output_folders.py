@@ -17,6 +17,7 @@ from precede.checker.simulation.study import job
 from precede.checker.simulation.study.points import run_point
 from precede.checker.simulation.study.tables import finished_keys
 from precede.checker.support.errors import ModelError, UsageError
+from tests.common.support.released import unpack_folders
 
 pytestmark = pytest.mark.slow
 TESTS = Path(__file__).parents[1]
@@ -227,7 +228,7 @@ def test_a_study_of_another_version_stays_until_it_is_computed_again(monkeypatch
         return len(missing)
 
     monkeypatch.setattr(job, "run_points", run_without_spark)
-    shutil.copytree(TESTS / "released" / "0.11-865e979f" / "study", "out")
+    shutil.copytree(unpack_folders("0.11-865e979f", Path("released")) / "study", "out")
     for name in ("figure-2.svg", "ks-vs-rst.svg"):
         Path("out/figures", name).touch()
     before = read_visible_files("out")

@@ -12,6 +12,7 @@ import pytest
 
 import precede
 from precede.checker.cli import cli, run
+from tests.common.support.released import copy_samples
 
 SAMPLES = Path(__file__).parents[1] / "released" / "0.12-2b086250"
 KEPT = "precede: kept from an earlier run, not written by this one: "
@@ -49,11 +50,12 @@ def test_no_command_leaves_an_earlier_result_after_a_usage_error():
         assert run([*command, "--misspelt", "--json", "r.json"]) == 2 and not Path("r.json").exists(), command
 
 
-def test_results_of_all_formats_are_deleted_and_other_files_stay():
+def test_results_of_all_formats_are_deleted_and_other_files_stay(tmp_path):
+    samples = copy_samples(SAMPLES.name, tmp_path / "samples")
     results = "*result.json theorem.json silence.json comparison.json header.json followed.json replay.json *bench.json"
     others = "*trace*.json *.ndjson clocks.py explore/*.json explore/levels/*0.json study/study.json logs/.*"
     for patterns, stays in ((results, False), (others, True)):
-        for sample in (file for pattern in patterns.split() for file in SAMPLES.glob(pattern)):
+        for sample in (file for pattern in patterns.split() for file in samples.glob(pattern)):
             shutil.copy(sample, "r.json")
             assert run(["check", "--json=r.json"]) == 2 and Path("r.json").exists() == stays, sample
 

@@ -9,7 +9,6 @@ import shlex
 import shutil
 import sys
 from dataclasses import fields
-from pathlib import Path
 
 import click
 import pytest
@@ -26,8 +25,8 @@ from precede.checker.cli import cli, run
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import keyword_of
 from tests.common.support.option_effects import Mode, Trial, list_commands, list_options
+from tests.common.support.released import copy_samples
 
-RELEASED = Path(__file__).parents[1] / "released" / "0.7-39dc329b"
 PROGRAM = f"{shlex.quote(sys.executable)} eager.py"
 LOG = """\
 process,kind,message,to,time,account,offset
@@ -281,7 +280,8 @@ JAVA_MODES = [
 def inputs(tmp_path_factory):
     """A folder with traces, logs, a program and other inputs."""
     folder = tmp_path_factory.mktemp("options") / "inputs"
-    shutil.copytree(RELEASED, folder, ignore=shutil.ignore_patterns("nodes", "*.txt", "audit", "comparison"))
+    samples = copy_samples("0.7-39dc329b", tmp_path_factory.mktemp("released") / "samples")
+    shutil.copytree(samples, folder, ignore=shutil.ignore_patterns("nodes", "*.txt", "audit", "comparison"))
     (folder / "log.csv").write_text(LOG)
     (folder / "replicas.csv").write_text(REPLICAS_LOG)
     assert run(["trace", "scenario", str(folder / "null-trace.json"), "-o", str(folder / "scenario.txt")]) == 0

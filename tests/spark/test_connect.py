@@ -3,7 +3,6 @@
 import json
 import os
 import socket
-from pathlib import Path
 
 import pandas as pd
 import pytest
@@ -20,7 +19,6 @@ from tests.common.support.java import require_java_for_spark
 from tests.common.support.spark_clusters import LOOPBACK, connect_server
 
 pytestmark = [pytest.mark.external, pytest.mark.release_only]
-TABLES = Path(__file__).parents[1] / "released" / "0.5-90b4871" / "explore"
 COUNT = "SELECT count(*) FROM states"
 
 
@@ -52,17 +50,17 @@ def test_a_large_execution_is_audited_in_partitions(session, tmp_path, monkeypat
     assert set(assert_same_in_partitions(log, session, key="key", field={"clock": "clock"})["keys"]["early"]) == planted
 
 
-def test_a_query_runs_on_the_server_of_the_variable(url, monkeypatch):
+def test_a_query_runs_on_the_server_of_the_variable(url, monkeypatch, exploration):
     monkeypatch.setenv("SPARK_REMOTE", url)
-    assert precede.query(TABLES, COUNT, engine="spark").rows == precede.query(TABLES, COUNT).rows
+    assert precede.query(exploration, COUNT, engine="spark").rows == precede.query(exploration, COUNT).rows
     with pytest.raises(UsageError, match="not a read-only query"):
-        precede.query(TABLES, "WITH a AS (SELECT 1) INSERT INTO states SELECT * FROM a", engine="spark")
+        precede.query(exploration, "WITH a AS (SELECT 1) INSERT INTO states SELECT * FROM a", engine="spark")
 
 
-def test_a_query_leaves_the_views_and_settings_of_the_session(session):
+def test_a_query_leaves_the_views_and_settings_of_the_session(session, exploration):
     session.range(3).createOrReplaceTempView("states")
     before = session.conf.getAll
-    assert precede.query(TABLES, COUNT, spark=session).rows == precede.query(TABLES, COUNT).rows != [[3]]
+    assert precede.query(exploration, COUNT, spark=session).rows == precede.query(exploration, COUNT).rows != [[3]]
     assert session.table("states").count() == 3 and session.conf.getAll == before
 
 
@@ -76,11 +74,11 @@ def test_explore_refuses_the_session(session, tmp_path):
         precede.explore("rst", sends=1, out=tmp_path / "out", spark=session)
 
 
-def test_a_server_that_does_not_answer_gives_one_line(monkeypatch, capsys):
+def test_a_server_that_does_not_answer_gives_one_line(monkeypatch, capsys, exploration):
     pytest.importorskip("grpc", reason="needs pyspark[connect]")
     monkeypatch.setattr(connect, "CONNECT_SECONDS", 1.0)
     with socket.socket() as silent:
         silent.bind((LOOPBACK, 0))
-        assert run(["query", str(TABLES), COUNT, "--master", f"sc://{LOOPBACK}:{silent.getsockname()[1]}"]) == 153
+        assert run(["query", str(exploration), COUNT, "--master", f"sc://{LOOPBACK}:{silent.getsockname()[1]}"]) == 153
     (line,) = capsys.readouterr().err.splitlines()
     assert "no Spark Connect server answered" in line

@@ -10,12 +10,13 @@ from pathlib import Path
 import pytest
 
 from tests.common.support.platforms import SIGKILL, needs_linux
+from tests.common.support.released import unpack_folders
 
 RELEASED = Path(__file__).parents[1] / "released" / "0.7-39dc329b"
 COMMANDS = {
     "study": ["study", "jang", "--out", "out"],
     "audit": ["audit", str(RELEASED / "log.ndjson"), "--master", "local[1]"],
-    "query": ["query", str(RELEASED / "explore"), "SELECT * FROM levels", "--engine", "spark"],
+    "query": ["query", "released/explore", "SELECT * FROM levels", "--engine", "spark"],
     "explore": ["explore", "rst", "--out", "out", "--master", "local-cluster[1,1,2048]"],
 }
 MOMENTS = {"script": b"spark.launcher.Main", "java": b"spark.deploy.SparkSubmit", "workers": b"daemon"}
@@ -57,6 +58,7 @@ def wait_until(condition) -> bool:
     ],
 )
 def test_no_process_is_left(command, moment, number, tmp_path):
+    unpack_folders(RELEASED.name, tmp_path / "released")
     arguments = [sys.executable, "-m", "precede.checker.cli", *COMMANDS[command]]
     environment = os.environ | {"TMPDIR": str(tmp_path)}
     with subprocess.Popen(arguments, cwd=tmp_path, env=environment, stderr=subprocess.PIPE, text=True) as process:

@@ -21,7 +21,6 @@ from precede.checker.spark.session import spark_session
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 
 TESTS = Path(__file__).parents[1]
-TABLES = TESTS / "released" / "0.5-90b4871" / "explore"
 SESSION_SCRIPT = """
 import signal, sys
 from precede.checker.spark.session import spark_session
@@ -83,17 +82,17 @@ def test_a_job_without_workers_names_what_they_need() -> None:
 
 
 @pytest.mark.external
-def test_parquet_gets_all_rows_of_a_result_above_the_limit_of_the_driver(tmp_path, monkeypatch) -> None:
+def test_parquet_gets_all_rows_of_a_result_above_the_limit_of_the_driver(tmp_path, monkeypatch, exploration) -> None:
     monkeypatch.setenv("PYSPARK_SUBMIT_ARGS", "--conf spark.driver.maxResultSize=10k pyspark-shell")
-    query = ["query", str(TABLES), "SELECT * FROM range(100000)", "--engine", "spark", "--master", "local[1]"]
+    query = ["query", str(exploration), "SELECT * FROM range(100000)", "--engine", "spark", "--master", "local[1]"]
     assert run([*query, "--parquet", str(tmp_path / "all.parquet")]) == 0
     assert parquet.read_metadata(tmp_path / "all.parquet").num_rows == 100_000
 
 
 @pytest.mark.parametrize("variable", ["SPARK_REMOTE", "SPARK_CONNECT_MODE_ENABLED"])
-def test_spark_connect_is_refused_where_a_context_is_needed(variable, monkeypatch) -> None:
+def test_spark_connect_is_refused_where_a_context_is_needed(variable, monkeypatch, exploration) -> None:
     monkeypatch.setenv(variable, "sc://127.0.0.1:0")
-    assert run(["query", str(TABLES), "SELECT count(*) FROM states"]) == 0
+    assert run(["query", str(exploration), "SELECT count(*) FROM states"]) == 0
     with pytest.raises(EnvironmentProblem, match=f"{variable} is set.*Spark Connect"), spark_session("explore"):
         pass
 
@@ -159,8 +158,8 @@ def test_the_default_master_is_that_of_the_submit_arguments(arguments, master, m
 
 
 @pytest.mark.external
-def test_a_command_leaves_the_session_of_its_caller_running(tmp_path) -> None:
-    shutil.copytree(TABLES, tmp_path / "ks33")
+def test_a_command_leaves_the_session_of_its_caller_running(tmp_path, exploration) -> None:
+    shutil.copytree(exploration, tmp_path / "ks33")
     script = TESTS / "cases" / "spark" / "existing_session.py"
     done = subprocess.run([sys.executable, script], cwd=tmp_path, capture_output=True, text=True, timeout=600)
     assert done.stdout.splitlines()[-2:] == ["exit 0", "3"], done.stderr
@@ -204,6 +203,6 @@ print(SparkContext._gateway, {name for name in os.environ.keys() - before.keys()
 
 
 @pytest.mark.external
-def test_two_threads_share_a_new_session_and_the_last_one_ends_it() -> None:
-    done = subprocess.run([sys.executable, "-c", THREADS, TABLES], capture_output=True, text=True, timeout=600)
+def test_two_threads_share_a_new_session_and_the_last_one_ends_it(exploration) -> None:
+    done = subprocess.run([sys.executable, "-c", THREADS, exploration], capture_output=True, text=True, timeout=600)
     assert (done.stdout, done.stderr) == ("[[1]] [[2]]\nNone set()\n", "")

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import shlex
-import shutil
 from pathlib import Path
 from typing import Any, Literal, NotRequired
 
@@ -19,6 +18,7 @@ from precede.checker.simulation.study.study_folder import load_settings, open_st
 from precede.checker.support.formats import RESULT, TRACE, Format, list_formats
 from precede.checker.support.formats.json_schema import Added, translate_type
 from tests.common.support.json_validation import find_schema_errors, record_schema_errors
+from tests.common.support.released import ARCHIVE, copy_samples, unpack_folders
 
 ROOT = Path(__file__).parents[2]
 RELEASED = ROOT / "tests" / "released"
@@ -33,7 +33,8 @@ def read_documents(folder: Path) -> dict[Path, dict[str, Any]]:
 
 def run_for_json(command: str, folder: Path) -> tuple[int, dict[str, Any]]:
     """Run a command, in which OUT stands for a folder and SAMPLES for the released samples."""
-    arguments = [word.replace("OUT", str(folder)).replace("SAMPLES", str(SAMPLES)) for word in shlex.split(command)]
+    samples = copy_samples(SAMPLES.name, folder / "samples") if "SAMPLES" in command else SAMPLES
+    arguments = [word.replace("OUT", str(folder)).replace("SAMPLES", str(samples)) for word in shlex.split(command)]
     exit_code = run([*arguments, "--json", str(folder / "answer.json")])
     return exit_code, json.loads((folder / "answer.json").read_text(encoding="utf-8"))
 
@@ -147,7 +148,7 @@ def test_the_files_of_an_exploration_meet_their_schemas(tmp_path: Path) -> None:
 
 
 def test_the_settings_of_a_resumed_study_meet_their_schema(tmp_path) -> None:
-    folder = shutil.copytree(SAMPLES / "study", tmp_path / "study")
+    folder = unpack_folders(SAMPLES.name, tmp_path) / "study"
     open_study(folder, load_settings(folder))
     assert find_schema_errors(json.loads((folder / "study.json").read_text())) == []
 
@@ -160,9 +161,11 @@ def test_the_settings_of_a_resumed_study_meet_their_schema(tmp_path) -> None:
         pytest.param("checker/papers/counterexamples", 200, marks=pytest.mark.slow),
     ],
 )
-def test_documents_of_earlier_releases_meet_the_published_schemas(folder: str, at_least: int) -> None:
-    documents = read_documents(ROOT / folder)
-    errors = {file.name: find_schema_errors(document, strict=False) for file, document in documents.items()}
+def test_documents_of_earlier_releases_meet_the_published_schemas(folder: str, at_least: int, tmp_path: Path) -> None:
+    for archive in (ROOT / folder).glob(f"*/{ARCHIVE}"):
+        unpack_folders(archive.parent.name, tmp_path / archive.parent.name)
+    documents = read_documents(ROOT / folder) | read_documents(tmp_path)
+    errors = {file: find_schema_errors(document, strict=False) for file, document in documents.items()}
     assert len(documents) >= at_least and {name: found for name, found in errors.items() if found} == {}
 
 
