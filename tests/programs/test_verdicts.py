@@ -87,6 +87,17 @@ def test_a_second_delivery_is_reported_as_an_integrity_violation():
     assert counterexample_lengths(result) == {"Integrity": 4} and ".1 a second time" in result
 
 
+@pytest.mark.slow
+def test_a_run_whose_timer_is_only_stopped_by_the_bound_has_not_ended():
+    def acknowledged(final_states):
+        return not any(state["unacknowledged"] for state in final_states)
+
+    options = {"program": node(example="resending.py"), "processes": 2, "sends": 1}
+    result = check(**options, lose=2, property=acknowledged)
+    assert result.holds and "acknowledged was not checked in the runs that do not end within --timers" in result
+    assert len(check(**options, property=lambda final_states: not any(final_states[0]["clock"])).trace.steps) == 3
+
+
 def test_resending_survives_a_loss_and_a_stopped_timer_is_no_violation():
     options = {"program": node(example="resending.py"), "processes": 2, "sends": 1}
     assert check(**options, lose=1, duplicate=1).holds

@@ -122,6 +122,12 @@ def test_it_may_read_the_deliveries_and_the_pasts():
     assert check(Counts, sends=1, duplicate=1, property=complete).verdict == "violated"
 
 
+def test_a_scenario_ends_only_after_its_last_send(tmp_path):
+    (script := tmp_path / "two.txt").write_text("processes 2\na: 1 -> 2\nb: 1 -> 2\narrive at 2: b, a\n")
+    assert check(Counts, scenario=script, property=lambda final_states: final_states == (2, 2)).holds
+    assert len(check(Counts, scenario=script, lose=1, property=agree).trace.steps) == 4
+
+
 def test_an_exception_has_its_run():
     class Raises(Counts):
         def receive(self, state, packet):

@@ -10,10 +10,13 @@
 
 from __future__ import annotations
 
-from precede.checker.support.native.arrays import Int32s
+import numpy as np
+
+from precede.checker.support.native.arrays import Bools, Int32s
 from precede.checker.support.native.kernels import inlined, kernel
 from ..states.actions import MAX_ALTERNATIVES, PLACES_PER_PACKET, RECEIPT
 from ..steps.protocol_tables import OPTIONAL
+from ..storage.hashing import find_slot, pair_key
 from ..storage.tables import SpaceTables
 
 NO_DUTY = 0
@@ -54,3 +57,19 @@ def list_obligations(space: SpaceTables, rows: Int32s, sources: Int32s, actions:
     """Write into `duties` the obligation of each action, whose state is the one of `rows` that `sources` gives."""
     for index in range(len(actions)):
         duties[index] = obligation_of(space, rows[sources[index]], actions[index])
+
+
+@kernel
+def mark_pending_receipts(space: SpaceTables, rows: Int32s, is_pending: Bools) -> None:
+    """Mark the states in which a receipt is known to be enabled. It looks at the head of a queue only."""
+    system, packets, known_steps = space.system, space.packets, space.known_steps
+    for number in range(len(is_pending)):
+        row, channel = rows[number], -1
+        for index in range(system.head, len(row)):
+            packet = row[index]
+            if packet == 0 or is_pending[number]:
+                break
+            if not system.queued or packets.channel[packet] != channel:
+                slot = find_slot(known_steps.keys, pair_key(row[packets.to[packet]], packet))
+                is_pending[number] = known_steps.keys[slot] != np.uint64(0) and known_steps.values[slot] >= 0
+            channel = packets.channel[packet]

@@ -38,7 +38,7 @@ from ..states.visited import new_index, rehash_states
 from ..storage.allocation import reserve
 from ..storage.step_tables import MissingSteps
 from ..storage.tables import CRASHED_ID, Array, StateStore
-from .obligations import NO_DUTY, list_obligations
+from .obligations import NO_DUTY, list_obligations, mark_pending_receipts
 
 BLOCK_SIZE = 8192
 """The number of states expanded before the search checks its limits and computes missing local steps."""
@@ -334,8 +334,14 @@ class Search:
 
     def _select_quiescent(self, rows: Array, indices: Array) -> Array:
         """Return those of the `indices` in `rows` at which fairness forces no step."""
+        # Most states have a packet to receive, which shows without computing their successors.
+        is_pending = np.zeros(len(indices), bool)
+        mark_pending_receipts(self.space.kernel_tables, rows[indices], is_pending)
+        indices = indices[~is_pending]
         # A `source` is a position in `indices`, which is what `delete` takes; it ignores repeated ones.
         quiescent = np.delete(indices, self.progress_steps(rows[indices]).source)
+        if self.space.scenario is None:
+            return quiescent
         # If the scenario holds back a packet, the script is stuck, and not the model.
         selected: Array = quiescent[[not self.held_by_scenario(row) for row in rows[quiescent]]]
         return selected
