@@ -162,6 +162,12 @@ def test_a_users_tuple_gets_no_meaning(opened, ks):
     assert "((1,1),{2})" in texts(opened(ks | {"notation": None}), ".acted .entries li")
 
 
+def test_a_short_example_opens_with_its_whole_run_in_view(opened):
+    model = load_model(f"{ROOT}/tests/cases/strict/mailroom.py:Right")
+    browser = opened(build_example_document(model, Bounds(3, 4, dests="broadcast"), None))
+    assert browser.execute_script("return document.querySelector('.scroll').scrollLeft") == 0
+
+
 def test_an_example_of_five_processes_has_one_name_for_a_message_and_the_acting_state_in_sight(opened):
     scenario = parse_scenario((CASES / "long.txt").read_text(), "long.txt")
     browser = opened(build_example_document(load_model("ks"), Bounds(5, 15), scenario))

@@ -152,7 +152,7 @@ def test_messages_objects_and_signals_are_shown_by_their_contents(opened, two_ph
     browser = opened(two_phase, fragment="#step=11")
     assert set(texts(browser, ".state dt")) == {"me", "clock", "queue", "proposals", "stamp", "message", "final"}
     assert texts(browser, "[aria-label='process 1'] .leaf [data-part='queue[0].message']") == ["1.1"]
-    assert texts(browser, "[aria-label='process 1'] .entries li") == ["1.1: [(1,2)]"]
+    assert texts(browser, "[aria-label='process 1'] .entries li:not(:has(.record))") == ["1.1: [(1,2)]"]
     assert texts(browser, ".narration .lead") == [
         "Process 1 receives 1.1 from process 1, and sends propose(1.1, (2,1)) to process 1."
     ]
