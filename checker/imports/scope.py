@@ -1,7 +1,7 @@
 """Gives the files of a job their modules, by Python's own import and under their ordinary names.
 
 A `Scope` is a set of changes to `sys.modules` and `sys.path`: outdated modules are hidden, and the modules that the job
-imports are added. At most one scope is *current*, which means that its changes are applied. So the caller gets its own
+imports are added. At most one scope is current, which means that its changes are applied. So the caller gets its own
 modules back after a job, and two models can each have a `config.py`.
 """
 
