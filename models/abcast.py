@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Message, Model, Packet, Signal, Step, Steps
+from precede.models.interface import Message, Model, Packet, Signal, Step, Steps
 
 PROPOSED, AGREED = "proposed", "agreed"
 Priority = tuple[int, int]

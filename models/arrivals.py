@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from .buffered import Buffered, BufferedState, listed
-from .interface import Message, Packet, State, Step, Steps
+from precede.models.buffered import Buffered, BufferedState, listed
+from precede.models.interface import Message, Packet, State, Step, Steps
 
 Messages = frozenset[Message]
 

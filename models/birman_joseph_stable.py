@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .birman_joseph import Buffer, Held, Ids, contents, known_at, known_in
-from .interface import Message, Model, Packet, Signal, Step, Steps, parameter
+from precede.models.birman_joseph import Buffer, Held, Ids, contents, known_at, known_in
+from precede.models.interface import Message, Model, Packet, Signal, Step, Steps, parameter
 
 
 class BirmanJosephStableState(NamedTuple):

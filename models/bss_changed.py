@@ -10,9 +10,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from .bss import with_component
-from .bss_groups import Clocks, Group, groups_of, is_next, merged
-from .interface import Message, Model, Packet, Step, Steps, parameter, reading
+from precede.models.bss import with_component
+from precede.models.bss_groups import Clocks, Group, groups_of, is_next, merged
+from precede.models.interface import Message, Model, Packet, Step, Steps, parameter, reading
 
 
 class BSSChangedState(NamedTuple):

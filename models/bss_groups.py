@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from itertools import combinations
 from typing import NamedTuple
 
-from .bss import Vector, with_component
-from .interface import Message, Model, Packet, Sets, Step, Steps, parameter, reading
+from precede.models.bss import Vector, with_component
+from precede.models.interface import Message, Model, Packet, Sets, Step, Steps, parameter, reading
 
 Group = frozenset[int]
 Clocks = tuple[tuple[Group, Vector], ...]

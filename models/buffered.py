@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from .interface import Fact, Message, Model, Packet, State, Step, Steps, reading
+from precede.models.interface import Fact, Message, Model, Packet, State, Step, Steps, reading
 
 
 class BufferedState(NamedTuple):

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Message, Model, Packet, Step, Steps, reading
+from precede.models.interface import Message, Model, Packet, Step, Steps, reading
 
 Ids = tuple[int, ...]
 """One row or column of the matrix `latest`: a message number for each process, 0 for none."""

@@ -10,8 +10,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Message, Packet, Signal, Step, Steps, reading
-from .permits import ACK, PERMIT, Notice, PermitModel, with_entry
+from precede.models.interface import Message, Packet, Signal, Step, Steps, reading
+from precede.models.permits import ACK, PERMIT, Notice, PermitModel, with_entry
 
 
 class Header(NamedTuple):

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .bss import Vector, with_component
-from .interface import Message, Model, Packet, Step, Steps, reading
+from precede.models.bss import Vector, with_component
+from precede.models.interface import Message, Model, Packet, Step, Steps, reading
 
 Entries = frozenset[tuple[int, int]]
 """Pairs (k, v): component k of a vector is v."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Message, Model, Packet, State, Step, Steps, reading
+from precede.models.interface import Message, Model, Packet, State, Step, Steps, reading
 
 
 class FloodingState(NamedTuple):

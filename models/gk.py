@@ -15,7 +15,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .gk_vectors import (
+from precede.models.gk_vectors import (
     Cell,
     Cells,
     Matrix,
@@ -31,7 +31,7 @@ from .gk_vectors import (
     with_copies,
     zeros,
 )
-from .interface import Message, Model, Packet, Step, Steps, parameter, reading
+from precede.models.interface import Message, Model, Packet, Step, Steps, parameter, reading
 
 Matrices = tuple[Matrix, Matrix, Matrix]
 """SP and SC of a copy, and CONC of its receiver, as R3 leaves them."""

@@ -9,8 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Message, Model, Packet, Step, Steps, parameter
-from .ks import Entries, FrozenEntries
+from precede.models.interface import Message, Model, Packet, Step, Steps, parameter
+from precede.models.ks import Entries, FrozenEntries
 
 Log = FrozenEntries
 """Entries ((s, t), Dests), as in KS. The newest entry of s tells which messages of s the log knows. An older message

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from .interface import Model, Sets, parameter, reading
-from .ks import KS
-from .null import Null
-from .separators import Zone, Zoned
+from precede.models.interface import Model, Sets, parameter, reading
+from precede.models.ks import KS
+from precede.models.null import Null
+from precede.models.separators import Zone, Zoned
 
 
 @dataclass(frozen=True)

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from .interface import Message, Packet, Signal, Step, Steps, parameter, reading
-from .permits import ACK, PERMIT, Notice, PermitModel, with_entry
+from precede.models.interface import Message, Packet, Signal, Step, Steps, parameter, reading
+from precede.models.permits import ACK, PERMIT, Notice, PermitModel, with_entry
 
 ACK_AGAIN, PERMIT_AGAIN = "ack again", "permit again"
 """Receivers treat these like ACK and PERMIT. The names only show the reader of a trace that a signal is repeated."""

@@ -20,8 +20,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple, cast
 
-from .interface import Message, Packet, Signal, Step, Steps, reading
-from .permits import ACK, PERMIT, Notice, PermitModel, with_entry
+from precede.models.interface import Message, Packet, Signal, Step, Steps, reading
+from precede.models.permits import ACK, PERMIT, Notice, PermitModel, with_entry
 
 FAULTY = 1
 """The process that misbehaves under readings IB-3b and IB-3c."""

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from itertools import permutations
 from typing import Any, NamedTuple
 
-from .deletion import in_place, marked
-from .interface import Fact, Message, Model, Packet, Step, Steps, reading
+from precede.models.deletion import in_place, marked
+from precede.models.interface import Fact, Message, Model, Packet, Step, Steps, reading
 
 Id = tuple[int, int]
 """(k, t): message t of process k."""

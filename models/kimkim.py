@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Fact, Message, Model, Packet, Step, Steps, reading
+from precede.models.interface import Fact, Message, Model, Packet, Step, Steps, reading
 
 Id = tuple[int, int]
 """(k, c): message number c of process k."""

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import ClassVar, NamedTuple
 
-from .deletion import in_place, marked
-from .interface import Fact, Message, Model, Packet, Step, Steps, reading
+from precede.models.deletion import in_place, marked
+from precede.models.interface import Fact, Message, Model, Packet, Step, Steps, reading
 
 Id = tuple[int, int]
 """(s, t): message number t of sender s."""

@@ -20,8 +20,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from .interface import Fact, Message, Packet, Step, Steps
-from .ks import KS, FrozenEntries, KSState
+from precede.models.interface import Fact, Message, Packet, Step, Steps
+from precede.models.ks import KS, FrozenEntries, KSState
 
 
 class Copy(NamedTuple):

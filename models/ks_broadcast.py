@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Fact, Message, Model, Packet, Step, Steps, reading
+from precede.models.interface import Fact, Message, Model, Packet, Step, Steps, reading
 
 Clocks = tuple[int, ...]
 """The clock of the latest broadcast of each process, 0 for none."""

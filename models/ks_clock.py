@@ -8,8 +8,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from .interface import Message, Model, Packet, Step, Steps, parameter, reading
-from .ks import KS, FrozenEntries, KSState
+from precede.models.interface import Message, Model, Packet, Step, Steps, parameter, reading
+from precede.models.ks import KS, FrozenEntries, KSState
 
 
 class ClockState(NamedTuple):

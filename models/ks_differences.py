@@ -15,9 +15,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from .interface import Message, Model, Packet, Step, Steps, reading
-from .ks import KS, Entries, FrozenEntries, Id, KSState
-from .ks_arrival import Copy, KSArrival
+from precede.models.interface import Message, Model, Packet, Step, Steps, reading
+from precede.models.ks import KS, Entries, FrozenEntries, Id, KSState
+from precede.models.ks_arrival import Copy, KSArrival
 
 
 class Difference(NamedTuple):

@@ -20,8 +20,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from .interface import Joint, Message, Model, Packet, Step, Steps, parameter, reading
-from .ks import KS, KSState
+from precede.models.interface import Joint, Message, Model, Packet, Step, Steps, parameter, reading
+from precede.models.ks import KS, KSState
 
 INCARNATION = 1 << 16
 """With KS-5d, a timestamp is incarnation * this number + clock."""

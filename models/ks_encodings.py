@@ -17,8 +17,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from .interface import Fact, Message, Packet, Step, Steps
-from .ks import KS, Entries, FrozenEntries, KSState
+from precede.models.interface import Fact, Message, Packet, Step, Steps
+from precede.models.ks import KS, Entries, FrozenEntries, KSState
 
 
 @dataclass(frozen=True)

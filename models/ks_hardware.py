@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from .interface import Message, Packet, Step, Steps, reading
-from .ks import KS, KSState
+from precede.models.interface import Message, Packet, Step, Steps, reading
+from precede.models.ks import KS, KSState
 
 
 @dataclass(frozen=True)

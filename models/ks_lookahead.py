@@ -25,10 +25,10 @@ from dataclasses import dataclass
 from itertools import dropwhile
 from typing import Any
 
-from .deletion import in_place, marked
-from .interface import Packet, Step, reading
-from .ks import FrozenEntries, Id
-from .ks_arrival import Copy, KSArrival
+from precede.models.deletion import in_place, marked
+from precede.models.interface import Packet, Step, reading
+from precede.models.ks import FrozenEntries, Id
+from precede.models.ks_arrival import Copy, KSArrival
 
 
 @dataclass(frozen=True)

@@ -8,9 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from .interface import Fact, Message, Packet, Step, Steps, reading
-from .ks import KS, FrozenEntries, KSState
-from .ks_arrival import Copy, KSArrival
+from precede.models.interface import Fact, Message, Packet, Step, Steps, reading
+from precede.models.ks import KS, FrozenEntries, KSState
+from precede.models.ks_arrival import Copy, KSArrival
 
 
 class Numbered(NamedTuple):

@@ -9,8 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .bss import Vector, with_component
-from .interface import Message, Model, Packet, Signal, Step, Steps
+from precede.models.bss import Vector, with_component
+from precede.models.interface import Message, Model, Packet, Signal, Step, Steps
 
 
 class LamportState(NamedTuple):

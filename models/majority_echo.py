@@ -10,9 +10,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .bss import Vector, with_component
-from .eager_relay import Stamped
-from .interface import Message, Model, Packet, Step, Steps, reading
+from precede.models.bss import Vector, with_component
+from precede.models.eager_relay import Stamped
+from precede.models.interface import Message, Model, Packet, Step, Steps, reading
 
 Acks = frozenset[tuple[int, int, int]]
 """(k, t, p): process p is known to have message t of process k."""

@@ -19,8 +19,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .bss_groups import Group, groups_of
-from .interface import Message, Model, Packet, Sets, Signal, Step, Steps, parameter, reading
+from precede.models.bss_groups import Group, groups_of
+from precede.models.interface import Message, Model, Packet, Sets, Signal, Step, Steps, parameter, reading
 
 Phases = tuple[tuple[Group, int], ...]
 """(g, phase) for each group g."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Fact, Message, Model, Packet, Step, Steps
+from precede.models.interface import Fact, Message, Model, Packet, Step, Steps
 
 
 class NullState(NamedTuple):

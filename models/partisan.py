@@ -9,8 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .bss import Vector, with_component
-from .interface import Message, Model, Packet, Step, Steps, reading
+from precede.models.bss import Vector, with_component
+from precede.models.interface import Message, Model, Packet, Step, Steps, reading
 
 OrderBuffer = tuple[Vector, ...]
 """For each process, the clock of the last message to it; all zero if there is none."""

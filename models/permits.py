@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Model, Signal
+from precede.models.interface import Model, Signal
 
 ACK, PERMIT = "ack", "permit"
 

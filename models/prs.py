@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Fact, Message, Model, Packet, Step, Steps, reading
+from precede.models.interface import Fact, Message, Model, Packet, Step, Steps, reading
 
 Pairs = frozenset[tuple[int, int]]
 """Pairs (k, y): message number y of process k."""

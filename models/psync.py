@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Fact, Message, Model, Packet, Step, Steps, reading
+from precede.models.interface import Fact, Message, Model, Packet, Step, Steps, reading
 
 Messages = frozenset[Message]
 Graph = frozenset[tuple[Message, Messages]]

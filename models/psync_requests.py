@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Message, Model, Packet, Signal, Step, Steps, parameter
-from .psync import Graph, leaves, view
+from precede.models.interface import Message, Model, Packet, Signal, Step, Steps, parameter
+from precede.models.psync import Graph, leaves, view
 
 
 class PsyncRequestsState(NamedTuple):

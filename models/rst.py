@@ -10,7 +10,7 @@ from collections.abc import Set
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from .interface import Message, Model, Packet, Step, Steps, reading
+from precede.models.interface import Message, Model, Packet, Step, Steps, reading
 
 Matrix = tuple[tuple[int, ...], ...]
 

@@ -13,9 +13,9 @@ from collections.abc import Iterator, Set
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from .interface import Message, Model, Packet, Signal, Step, Steps, parameter, reading
-from .rst import incremented, maximum
-from .sa_matrix import Matrix, Vector, column, counted, entries, nonzero, reset, satisfied, without_column
+from precede.models.interface import Message, Model, Packet, Signal, Step, Steps, parameter, reading
+from precede.models.rst import incremented, maximum
+from precede.models.sa_matrix import Matrix, Vector, column, counted, entries, nonzero, reset, satisfied, without_column
 
 Outcome = tuple[Matrix, tuple[Packet | Signal, ...]]
 """M after a part of a step, and what that part transmits."""

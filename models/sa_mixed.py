@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from .interface import parameter
-from .sa import SA, SAState
+from precede.models.interface import parameter
+from precede.models.sa import SA, SAState
 
 
 @dataclass(frozen=True)

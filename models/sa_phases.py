@@ -10,8 +10,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Message, Model, Packet, Signal, Step, Steps, parameter
-from .sa_matrix import Vector, counted
+from precede.models.interface import Message, Model, Packet, Signal, Step, Steps, parameter
+from precede.models.sa_matrix import Vector, counted
 
 Constraints = frozenset[tuple[tuple[int, int], int]]
 """The non-zero entries ((a, b), count) of SA's matrix: b must have delivered so many messages of a."""

@@ -12,10 +12,10 @@ from dataclasses import dataclass
 from functools import cache
 from typing import NamedTuple
 
-from .buffered import listed
-from .interface import Message, Model, Packet, Sets, State, Step, Steps, parameter, reading
-from .ks import KS
-from .rst import RST
+from precede.models.buffered import listed
+from precede.models.interface import Message, Model, Packet, Sets, State, Step, Steps, parameter, reading
+from precede.models.ks import KS
+from precede.models.rst import RST
 
 Zone = frozenset[int]
 

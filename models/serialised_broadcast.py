@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Message, Model, Packet, Signal, Step, Steps, reading
+from precede.models.interface import Message, Model, Packet, Signal, Step, Steps, reading
 
 Pair = tuple[int, int]
 """(s, t): the broadcast of s with timestamp t."""

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Message, Model, Packet, Signal, Step, Steps, reading
+from precede.models.interface import Message, Model, Packet, Signal, Step, Steps, reading
 
 Pair = tuple[int, int]
 """(s, t): message number t of process s."""

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Message, Model, Packet, Step, Steps, reading
+from precede.models.interface import Message, Model, Packet, Step, Steps, reading
 
 Vector = tuple[int, ...]
 Pairs = frozenset[tuple[int, Vector]]

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .interface import Message, Model, Packet, Signal, Step, Steps, reading
+from precede.models.interface import Message, Model, Packet, Signal, Step, Steps, reading
 
 
 class SynchronousState(NamedTuple):

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from .buffered import listed
-from .interface import Message, Model, Packet, State, Step, Steps
+from precede.models.buffered import listed
+from precede.models.interface import Message, Model, Packet, State, Step, Steps
 
 
 class UnicastsState(NamedTuple):

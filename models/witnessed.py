@@ -11,10 +11,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from .buffered import listed
-from .interface import Fact, Message, Model, Packet, State, Step, Steps
-from .rst import Matrix, has_first
-from .ses import Pairs
+from precede.models.buffered import listed
+from precede.models.interface import Fact, Message, Model, Packet, State, Step, Steps
+from precede.models.rst import Matrix, has_first
+from precede.models.ses import Pairs
 
 Messages = frozenset[Message]
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from .arrivals import Arrivals
-from .buffered import buffered
-from .interface import Model
-from .unicasts import InterleavedUnicasts, Unicasts
-from .witnessed import witnessed
+from precede.models.arrivals import Arrivals
+from precede.models.buffered import buffered
+from precede.models.interface import Model
+from precede.models.unicasts import InterleavedUnicasts, Unicasts
+from precede.models.witnessed import witnessed
 
 WRAPPERS: dict[str, tuple[str, Callable[[Model], Model]]] = {
     "any": ("X-3a: packets arrive in a buffer, and any ready one is delivered", lambda m: buffered(m, "a", "a")),

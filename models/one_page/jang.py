@@ -8,7 +8,7 @@ others may have to wait (CI). A dependency is deleted once it is delivered, or r
 
 from dataclasses import dataclass
 
-from precede.models import Message, Model, Packet, Step
+from precede.models import Fact, Message, Model, Packet, Step
 
 ControlInformation = dict[tuple[int, int], frozenset[int]]
 """`CI[k, t]` is the paper's m_k^tau.D, with t for tau: these processes must still get message t of process k."""
@@ -94,6 +94,15 @@ class Jang(Model):
         delete_empty_tuples(CI)  # R9
         return Step(state, delivered=delivered)
 
+    def state_facts(self, state: Process) -> frozenset[Fact]:
+        """For `--property Minimality` (Section 4.3): CI must hold all that is required, and nothing redundant."""
+        return facts(state.CI)
+
+    def packet_facts(self, packet: Packet) -> frozenset[Fact]:
+        """And so must CI_m and DC_m together."""
+        _, CI_m, DC_m = packet.control
+        return facts(CI_m) | frozenset(((k, t), packet.to) for k, t in DC_m)
+
 
 def delete_empty_tuples(CI: ControlInformation) -> None:
     """The loop of S3 and of R9: delete each tuple without destinations, unless it is the latest of its sender."""
@@ -105,3 +114,8 @@ def delete_empty_tuples(CI: ControlInformation) -> None:
 def timestamps(CI: ControlInformation, k: int) -> list[int]:
     """The timestamps of the messages of process k in CI."""
     return [t for sender, t in CI if sender == k]
+
+
+def facts(CI: ControlInformation) -> frozenset[Fact]:
+    """The facts "d must still get message t of process k" that CI holds."""
+    return frozenset(((k, t), d) for k, t in CI for d in CI[k, t])

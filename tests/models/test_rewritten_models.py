@@ -15,7 +15,7 @@ from functools import cache
 import pytest
 
 from precede.checker.analyses.step_removal import find_labelled_steps, remove_step
-from precede.checker.core.loading.digest import EQUIVALENT_SOURCES, MODELS_FOLDER, hash_code
+from precede.checker.core.loading.digest import EQUIVALENT_SOURCES, MODELS_FOLDER, hash_code, make_imports_relative
 from precede.checker.core.loading.labels import instrument
 from precede.checker.core.loading.user_code import execute_module
 from precede.models import Message, Model, Packet, Step
@@ -178,7 +178,7 @@ def test_the_code_that_is_compared_here_is_the_one_declared_equivalent():
     """If this fails after an edit that changes no behaviour, put the new hash into EQUIVALENT_SOURCES. After one that
     does, delete the entry, and record the stored counterexamples again."""
     files = [MODELS_FOLDER / f"{name}.py" for name in NAMES + EXTENDED]
-    assert {file.name: hash_code(file.read_bytes()) for file in files} == EQUIVALENT_SOURCES
+    assert {file.name: hash_code(make_imports_relative(file.read_bytes())) for file in files} == EQUIVALENT_SOURCES
 
 
 @pytest.mark.slow

@@ -45,6 +45,8 @@ EQUIVALENT_SOURCES = {
 }
 """For each built-in file whose code was rewritten, the `hash_code` of the code that behaves like the released one.
 tests/models/test_rewritten_models.py compares the two."""
+EARLIER_HASHES = {"a9a1784e0af70809": "bf73825a77c8fb26"}
+"""The `hash_code` of one_page/jang.py, with that in 0.13. It has gained only its facts, which change no step."""
 CODE_PREFIX = "code-"
 """Marks a digest that cannot be compared with one of a release up to 0.11."""
 
@@ -83,7 +85,8 @@ def model_digest(model: Model) -> str:
         if released := _find_released_text(file):
             contents[file] = released
         else:
-            contents[file] = hash_code(_read_loaded_text(model, file)).encode()
+            code_hash = hash_code(_read_loaded_text(model, file))
+            contents[file] = EARLIER_HASHES.get(code_hash, code_hash).encode()
             prefix = CODE_PREFIX
     return prefix + _hash_model(model, contents)
 
@@ -123,12 +126,17 @@ def _find_released_text(file: Path) -> bytes | None:
     released = read_released_text(file.name) if file.parent == MODELS_FOLDER else None
     if released is None:
         return None
-    text = file.read_bytes()
+    text = make_imports_relative(file.read_bytes())
     # The interface holds no algorithm, so a new hook in it changes no model.
     if text == released or file.name == "interface.py":
         return released
-    expected = EQUIVALENT_SOURCES.get(file.name) or hash_code(released)
+    expected = EQUIVALENT_SOURCES.get(file.name) or hash_code(make_imports_relative(released))
     return released if hash_code(text) == expected else None
+
+
+def make_imports_relative(text: bytes) -> bytes:
+    """Return a built-in file with its imports as in releases. They are absolute now, so that a copy of it works."""
+    return text.replace(b"\nfrom precede.models.", b"\nfrom .")
 
 
 @lru_cache(maxsize=256)

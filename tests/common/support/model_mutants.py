@@ -21,7 +21,7 @@ text = ast.unparse
 
 def source_of(model):
     """Return the source of the module of a model's class, in a form that runs from any folder."""
-    return inspect.getsource(sys.modules[model.__module__]).replace("from .", "from precede.models.")
+    return inspect.getsource(sys.modules[model.__module__])
 
 
 def write_model(folder, source, model):
