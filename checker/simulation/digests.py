@@ -25,7 +25,9 @@ DIGEST_MODULUS = 2**64
 
 def packet_digest(model: Model, packet: Packet, processes: int) -> int:
     """Hash a packet's control information exactly as the model's kernel does; 0 if the model has no kernel."""
-    extract = TRIPLE_EXTRACTORS.get(type(model).__name__)
+    cls = type(model)
+    # The loader counts labelled steps in a copy of the built-in module, whose classes are other objects.
+    extract = _EXTRACTORS_BY_ORIGIN.get((cls.__module__.removesuffix("__counted"), cls.__name__))
     if extract is None:
         return 0
     return sum(int(hash_triple(*triple)) for triple in extract(packet.control, processes)) % DIGEST_MODULUS
@@ -60,12 +62,13 @@ def _jang_triples(control: Any, n: int) -> Iterable[Triple]:
     yield from ((n + k - 1, t, 0) for k, t in control.DC)
 
 
-TRIPLE_EXTRACTORS: dict[str, Callable[[Any, int], Iterable[Triple]]] = {
-    RST.__name__: lambda ST, n: _matrix_triples(ST),
-    PRS.__name__: _prs_triples,
-    SES.__name__: _ses_triples,
-    SA.__name__: lambda M, n: _matrix_triples(M),
-    GK.__name__: _gk_triples,
-    KS.__name__: lambda O_M, n: _entry_triples((k, t, D) for (k, t), D in O_M),
-    Jang.__name__: _jang_triples,
+TRIPLE_EXTRACTORS: dict[type[Model], Callable[[Any, int], Iterable[Triple]]] = {
+    RST: lambda ST, n: _matrix_triples(ST),
+    PRS: _prs_triples,
+    SES: _ses_triples,
+    SA: lambda M, n: _matrix_triples(M),
+    GK: _gk_triples,
+    KS: lambda O_M, n: _entry_triples((k, t, D) for (k, t), D in O_M),
+    Jang: _jang_triples,
 }
+_EXTRACTORS_BY_ORIGIN = {(cls.__module__, cls.__name__): extract for cls, extract in TRIPLE_EXTRACTORS.items()}

@@ -57,6 +57,7 @@ class Outcome:
     signal_times: NDArray[np.float64]  # [g]: (sent, received or `NEVER`)
     signal_sizes: NDArray[np.int64]  # [g]: (units, bytes)
     seconds: float  # CPU time
+    numbers: NDArray[np.int32] | None = None  # [c]: from the kernels of KS and Jang, the numbers on it
 
 
 HEADERS_NOTE = "Bytes leave out packet headers."

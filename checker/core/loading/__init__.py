@@ -165,7 +165,10 @@ def _load_object(model: type[Model] | Model, readings: Sequence[str], settings: 
 def _class_spec(cls: type[Model]) -> str:
     """Return "path/to/file.py:Class" for a class, or only its name if it cannot be loaded from a file."""
     file = getattr(find_home(cls), "__file__", None)
-    return f"{file}:{cls.__name__}" if file and cls.__qualname__ == cls.__name__ else cls.__name__
+    if file and cls.__qualname__ == cls.__name__:
+        return f"{file}:{cls.__name__}"
+    is_reserved = cls.__name__ in (*CATALOG, PROGRAM_MODEL_NAME)  # results and traces know those by their names
+    return f"{cls.__module__}.{cls.__name__}" if is_reserved else cls.__name__
 
 
 def _not_a_model_message(name: str) -> str:

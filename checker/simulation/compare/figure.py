@@ -13,7 +13,7 @@ from matplotlib.lines import Line2D
 from matplotlib.ticker import LogLocator, NullLocator
 
 from ..study.plotting import style_of
-from .summary import Point
+from .summary import Point, choose_measure
 
 PANELS = {"bytes": "bytes on the wire, per copy", "latency": "send to delivery, ms", "memory": "bytes in a process"}
 STYLE: Any = {
@@ -48,7 +48,9 @@ def render_figure(points: Sequence[Point], caption: Sequence[str]) -> dict[str, 
         for panels, (title, row_points) in zip(grid, points_by_title.items(), strict=True):
             panels[0].set_ylabel(title, fontweight="bold")
             for axes, metric in zip(panels, PANELS, strict=True):
-                _draw_panel(axes, [point for point in row_points if metric in point.means], metric, x_field, models)
+                measure = choose_measure(points, metric)
+                axes.set_title(PANELS[metric] if measure == metric else f"estimated {PANELS[metric]}", fontsize=10)
+                _draw_panel(axes, [point for point in row_points if measure in point.means], measure, x_field, models)
         violators = {point.model for point in points if point.has_violations}
         # Matplotlib omits labels that begin with an underscore, so each begins with a space.
         labels = [f" {model} (violated)" if model in violators else f" {model}" for model in models]
@@ -63,7 +65,6 @@ def render_figure(points: Sequence[Point], caption: Sequence[str]) -> dict[str, 
 
 def _draw_panel(axes: Axes, points: Sequence[Point], metric: str, x_field: str, models: list[str]) -> None:
     """Plot the metric `metric` against `x_field`, with a line per model. Hollow marks are points still growing."""
-    axes.set_title(PANELS[metric], fontsize=10)
     if not points:
         axes.text(0.5, 0.5, "not measured", ha="center")
         axes.set(xticks=[], yticks=[])

@@ -36,6 +36,7 @@ from .runners import (
     compute_metrics,
     has_kernel,
     measured_messages,
+    measured_period,
     run_kernel,
 )
 
@@ -157,10 +158,12 @@ def run_tasks(
     one_task_per_model = {task.name: task for task in tasks}
     for task in one_task_per_model.values():
         require_pure(task.loaded, task.load)
+    has_users_model = not all(task.loaded.built_in for task in tasks)
     missing = []
     for task in tasks:
         metrics = _read_cached(_cache_path(task, folder)) if task.loaded.built_in else None
-        if metrics is None:
+        # Runs cached by 0.13 lack the estimate, which only a comparison with a user's model can need.
+        if metrics is None or (has_users_model and "estimated_bytes" not in metrics):
             missing.append(task)
         else:
             yield _build_row(task, metrics)
@@ -183,15 +186,15 @@ def measure(task: Task, on_progress: Callable[[float], None] = lambda share: Non
     """Execute one run and return its metrics. Raises ModelError if the model fails."""
     schedule = _cached_schedule(task.load)
     messages = measured_messages(schedule, task.load)
-    samples = choose_memory_samples(messages)
+    samples, period = choose_memory_samples(messages), measured_period(schedule, messages)
     variables = None if task.loaded.built_in else Snapshot(task.loaded.model)
     try:
         if task.engine == "kernel":
-            run = run_kernel(task.loaded, schedule, samples, on_progress)
+            run = run_kernel(task.loaded, schedule, samples, on_progress, period)
         else:
             with redirect_stdout_to_stderr():
                 model, channel = task.loaded.model, task.load.channel
-                run = MeasuredSimulation(model, schedule, channel, samples, on_progress).run_and_measure()
+                run = MeasuredSimulation(model, schedule, channel, samples, on_progress, period).run_and_measure()
     except (PrecedeError, MemoryError):
         raise
     except (Exception, SystemExit) as error:

@@ -6,6 +6,7 @@ simulations (`plan`), `run` executes them, and the other methods present their m
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -22,12 +23,15 @@ from precede.checker.support.files import require_writable, write_bytes, write_t
 from precede.checker.support.formats import STUDY_COMPARISON
 from precede.checker.support.verdicts import worst_exit_code
 from ..local_runs import describe_changes, list_simulation_limits, require_effective
+from ..study.plotting import SENDER_BYTES_NOTE
 from ..study.statistics import Row
 from ..workload import Workload
 from . import plan, summary
 from .runners import MAX_RST_PROCESSES
 
 FILES = ("figure.svg", "figure.png", "table.csv")
+RUNS_FILE = "runs.json"
+"""Has what --json prints. The folder runs/ is only a cache, and lacks the runs of a user's model."""
 MAX_MODELS = 8
 """The number of colours that the plot has."""
 
@@ -38,7 +42,7 @@ def prepare_folder(folder: Path) -> None:
         (folder / "runs").mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise EnvironmentProblem(f"--out {folder}: cannot be written: {error.strerror}") from None
-    for name in FILES:
+    for name in (*FILES, RUNS_FILE):
         require_writable(folder / name, "--out")
 
 
@@ -91,6 +95,8 @@ class LoadComparison(JobResult):
         if not self.rows:
             raise KeyboardInterrupt
         self.points = summary.aggregate_points(self.rows, self.names, self.header)
+        if any(point.lacks_sizes for point in self.points):
+            self.caption = [*(line for line in self.caption if line != SENDER_BYTES_NOTE), summary.ESTIMATE_NOTE]
         self.unchecked = summary.find_unchecked_models(self.rows, self.workload["dependence"])
         self.missing = len(self.tasks) - len(self.rows)
         if self.missing:
@@ -106,6 +112,7 @@ class LoadComparison(JobResult):
         for ending, content in render_figure(self.points, self.caption).items():
             write_bytes(folder / f"figure.{ending}", content)
         write_text(folder / "table.csv", summary.format_csv(self.points))
+        write_text(folder / RUNS_FILE, json.dumps(self.as_json(), indent=1) + "\n")
         return [folder / name for name in FILES]
 
     @property

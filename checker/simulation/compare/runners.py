@@ -4,18 +4,23 @@
 Both measure memory just before each message in `memory_samples` is sent: the bytes of a process's state, and of the
 messages that wait there. `compute_metrics` condenses their `RunMeasurements`. Bytes count only the control information
 that the algorithm adds, and every packet other than a copy counts as a signal.
+
+Sizes come in two measures: as the model declares them, and as estimated from the contents of its packets. Only the
+second exists for every model.
 """
 
 from __future__ import annotations
 
+import math
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from statistics import fmean
 from typing import Any, NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 
 from precede.checker.core.loading import LoadedModel
 from precede.models import Model, Packet, Signal
@@ -26,7 +31,7 @@ from ..compiled.kernels import simulate
 from ..local_runs import find_changed_readings
 from ..outcome import COUNTS, Outcome
 from ..recorder import PacketSize
-from ..simulation import Simulation
+from ..simulation import InTransit, Simulation
 from ..workload import Floats, Schedule, Workload
 from .value_sizes import NUMBER_BYTES, estimate_size
 
@@ -36,6 +41,10 @@ MEMORY_SAMPLES = 8
 """How many times a run measures memory."""
 MAX_SAMPLED_PROCESSES = 32
 """The most processes whose states one memory sample measures."""
+
+Period = tuple[float, float]
+"""A first and a last time, in simulated seconds."""
+WHOLE_RUN = (0.0, math.inf)
 
 
 class RunMeasurements(NamedTuple):
@@ -49,10 +58,15 @@ class RunMeasurements(NamedTuple):
     is_cut_off: bool = False
     are_bytes_estimated: bool = False
     evaluated: int | None = None  # the deliveries that could have been too early; None: the order was not checked
+    estimated_bytes: int = 0  # of all packets that left within `measured_period`, from their contents
+    estimated_memory: Sequence[float] = ()  # like `memory`, with waiting copies counted by their contents
 
 
 class MeasuredSimulation(Simulation):
-    """A simulation that also measures memory. `on_progress` periodically receives the fraction of copies delivered."""
+    """A simulation that also measures memory. `on_progress` periodically receives the fraction of copies delivered.
+
+    It estimates the bytes of the packets that leave within `period`.
+    """
 
     def __init__(
         self,
@@ -61,6 +75,7 @@ class MeasuredSimulation(Simulation):
         channel: str,
         memory_samples: list[int],
         on_progress: Callable[[float], None],
+        period: Period = WHOLE_RUN,
     ) -> None:
         self.checks_order = len(schedule.sent) <= MAX_CHECKED_MESSAGES
         order = "semantic" if model.semantic else "causal"
@@ -69,6 +84,8 @@ class MeasuredSimulation(Simulation):
         self.memory: list[float] = []  # the mean bytes per process at each sample
         self.measuring_seconds = 0.0  # the CPU time of sampling, which is no cost of the algorithm
         self.has_estimated = False  # whether the model has left the size of some packet to an estimate
+        self.period, self.estimated_bytes = period, 0
+        self.estimated_memory: list[float] = []
 
     def run_and_measure(self) -> RunMeasurements:
         """Run the schedule and return the measurements."""
@@ -82,6 +99,8 @@ class MeasuredSimulation(Simulation):
             is_cut_off=self.is_cut_off,
             are_bytes_estimated=self.has_estimated,
             evaluated=self.recorder.evaluated if self.checks_order else None,
+            estimated_bytes=self.estimated_bytes,
+            estimated_memory=self.estimated_memory,
         )
 
     def advance(self, now: float, p: int) -> None:
@@ -89,21 +108,31 @@ class MeasuredSimulation(Simulation):
         queued = self.processes[p].queued_sends
         if queued and self.remaining_samples and queued[-1] == self.remaining_samples[0]:
             started = time.thread_time()
-            self.memory.append(self.measure_memory(self.remaining_samples.popleft()))
+            self.sample_memory(self.remaining_samples.popleft())
             self.measuring_seconds += time.thread_time() - started
         self.on_progress(len(self.recorder.order) / len(self.schedule.dest))
         super().advance(now, p)
 
-    def measure_memory(self, m: int) -> float:
-        """Return the mean bytes per process before send `m`: state, buffered copies and blocked sends."""
+    def sample_memory(self, m: int) -> None:
+        """Record the mean bytes per process before send `m`: state, buffered copies and blocked sends."""
         n, processes = self.schedule.processes, list(self.processes.values())
         state_bytes = fmean(estimate_size(processes[index].state) for index in sample_processes(n, m))
-        buffered = [transit.copy for process in processes for transit in process.buffer if transit.copy is not None]
-        buffered_bytes = sum(int(self.recorder.bytes[copy]) for copy in buffered)
+        transits = [transit for process in processes for transit in process.buffer]
+        buffered = {transit.copy: transit.packet.control for transit in transits if transit.copy is not None}
         blocked = [message for process in processes for message in process.queued_sends if message != m]
         # A blocked send takes a number for its sender, its own number and each destination.
         blocked_numbers = sum(2 + len(self.schedule.copies_by_destination(message)) for message in blocked)
-        return state_bytes + NUMBER_BYTES * blocked_numbers / n + buffered_bytes / n
+        own_bytes = state_bytes + NUMBER_BYTES * blocked_numbers / n
+        self.memory.append(own_bytes + sum(int(self.recorder.bytes[copy]) for copy in buffered) / n)
+        self.estimated_memory.append(own_bytes + sum(map(estimate_size, buffered.values())) / n)
+
+    def record_packet(self, now: float, packet: Packet | Signal) -> InTransit:
+        """Also add the packet to `estimated_bytes`, if it leaves within the period."""
+        if self.period[0] <= now <= self.period[1]:
+            started = time.thread_time()
+            self.estimated_bytes += estimate_size(packet.control)
+            self.measuring_seconds += time.thread_time() - started
+        return super().record_packet(now, packet)
 
     def measure_packet(self, packet: Packet | Signal) -> PacketSize:
         """If the model does not report the packet's bytes, estimate them from its contents, as for a state."""
@@ -135,7 +164,11 @@ def has_kernel(loaded: LoadedModel, channel: str) -> bool:
 
 
 def run_kernel(
-    loaded: LoadedModel, schedule: Schedule, memory_samples: list[int], on_progress: Callable[[float], None]
+    loaded: LoadedModel,
+    schedule: Schedule,
+    memory_samples: list[int],
+    on_progress: Callable[[float], None],
+    period: Period = WHOLE_RUN,
 ) -> RunMeasurements:
     """Run the kernel of a model. The other arguments are those of `MeasuredSimulation`."""
     name, n, model = KERNEL_BY_MODEL[loaded.name], schedule.processes, loaded.model
@@ -159,14 +192,29 @@ def run_kernel(
         outcome = simulate("jang" if uses_stand_in else name, schedule, pauses=pauses, on_pause=on_pause)
     if uses_stand_in:
         outcome = replace(outcome, bytes=np.full_like(outcome.bytes, NUMBER_BYTES * n * n))  # RST's n^2 counters
-    memory = []
+    estimates = _estimate_copies(name, n, outcome)
+    memory, estimated_memory = [], []
     for m in memory_samples:
         # Memory is the state plus the copies that are buffered at the time of the send.
         waiting = (schedule.arrived < schedule.sent[m]) & (outcome.delivered >= schedule.sent[m])
         memory.append(state_bytes[m] + int(outcome.bytes[waiting].sum(dtype=np.int64)) / n)
+        estimated_memory.append(state_bytes[m] + int(estimates[waiting].sum()) / n)
     seconds = None if uses_stand_in else outcome.seconds
     transmitted = schedule.sent[schedule.message]
-    return RunMeasurements(outcome, transmitted, memory, counts=dict.fromkeys(COUNTS), seconds=seconds)
+    signals = int(_is_within(outcome.signal_times[:, SENT], period).sum())  # only SA has any, each with one column
+    estimated_bytes = int(estimates[_is_within(transmitted, period)].sum()) + NUMBER_BYTES * n * signals
+    return RunMeasurements(
+        outcome, transmitted, memory, counts=dict.fromkeys(COUNTS), seconds=seconds, estimated_bytes=estimated_bytes,
+        estimated_memory=estimated_memory,
+    )  # fmt: skip
+
+
+def _estimate_copies(kernel: str, n: int, outcome: Outcome) -> NDArray[np.int64]:
+    """Return for each copy of a kernel's run what `estimate_size` gives for that copy of the Python model."""
+    if kernel in VARIABLE_SIZE_KERNELS:
+        return NUMBER_BYTES * np.asarray(outcome.numbers, np.int64)
+    matrices = 2 if kernel == "gk" else 1
+    return np.full(len(outcome.bytes), NUMBER_BYTES * matrices * n * n, np.int64)
 
 
 def _count_state_numbers(lists: EntryLists, p: int, n: int) -> int:
@@ -186,6 +234,15 @@ def measured_messages(schedule: Schedule, load: Workload) -> range:
     return range(int(schedule.message[first_copy]), int(schedule.message[last_copy]) + 1)
 
 
+def measured_period(schedule: Schedule, messages: range) -> Period:
+    """Return the times at which the first and the last of these messages are due."""
+    return float(schedule.sent[messages.start]), float(schedule.sent[messages[-1]])
+
+
+def _is_within(times: Floats, period: Period) -> NDArray[np.bool_]:
+    return (times >= period[0]) & (times <= period[1])
+
+
 def choose_memory_samples(messages: range) -> list[int]:
     """Return evenly spaced messages; memory is measured just before each is sent."""
     return sorted({messages[(2 * k + 1) * len(messages) // (2 * MEMORY_SAMPLES)] for k in range(MEMORY_SAMPLES)})
@@ -203,9 +260,12 @@ def compute_metrics(schedule: Schedule, messages: range, run: RunMeasurements) -
     early, late = (_traffic_metrics(schedule, half, run) for half in halves)
     # Costs that rise from the first half to the second show that the run has not reached a steady state.
     growth = [late[name] / early[name] for name in ("bytes", "latency") if early[name] and late[name]]
+    copies = int(_is_within(run.transmitted, measured_period(schedule, messages)).sum())
     return {
         **_traffic_metrics(schedule, messages, run),
         "memory": float(np.mean(run.memory)) if run.memory else None,
+        "estimated_bytes": run.estimated_bytes / copies if copies else None,
+        "estimated_memory": float(np.mean(run.estimated_memory)) if run.estimated_memory else None,
         "processor_seconds": None if run.seconds is None else run.seconds / len(schedule.dest),
         "growth": max(growth, default=None),
         "copies": len(schedule.dest),
@@ -226,10 +286,9 @@ def _traffic_metrics(schedule: Schedule, messages: range, run: RunMeasurements) 
     if (outcome.delivered[copies] >= 0).all():
         latency = outcome.delivered[copies] - schedule.sent[schedule.message[copies]]
         metrics |= {"latency": float(latency.mean()), "latency_99": float(np.quantile(latency, 0.99))}
-    start, stop = schedule.sent[messages.start], schedule.sent[messages[-1]]
-    copy_bytes = outcome.bytes[(run.transmitted >= start) & (run.transmitted <= stop)]
-    signal_sent = outcome.signal_times[:, SENT]
-    signal_bytes = outcome.signal_sizes[(signal_sent >= start) & (signal_sent <= stop), BYTES]
+    period = measured_period(schedule, messages)
+    copy_bytes = outcome.bytes[_is_within(run.transmitted, period)]
+    signal_bytes = outcome.signal_sizes[_is_within(outcome.signal_times[:, SENT], period), BYTES]
     if len(copy_bytes):
         sizes = np.concatenate([copy_bytes, signal_bytes])
         metrics |= {"packets": len(sizes) / len(copy_bytes), "bytes": int(sizes.sum()) / len(copy_bytes)}

@@ -37,6 +37,13 @@ COLUMNS = {
     "memory": Column("memory, bytes"),
     "processor_seconds": Column("processor, us", 1e6),
 }
+ESTIMATED_COLUMNS = {
+    "estimated_bytes": Column("estimated bytes"),
+    "estimated_memory": Column("estimated memory, bytes"),
+}
+"""If a model declares no sizes, these replace "bytes" and "memory" for all models, so that a table has one measure."""
+ALL_COLUMNS = COLUMNS | ESTIMATED_COLUMNS
+ESTIMATE_NOTE = "The bytes of ALL models are estimated from the Python values in their packets, keys of dicts included."
 MAIN_COLUMNS = ("bytes", "packets", "latency", "memory")
 GROWTH_THRESHOLD = 1.1
 """A point is not in a steady state if, with every seed, bytes or latency grew by this factor while measured."""
@@ -58,6 +65,11 @@ class Point(NamedTuple):
         return all((run["growth"] or 0) > GROWTH_THRESHOLD for run in self.runs)
 
     @property
+    def lacks_sizes(self) -> bool:
+        """Whether the model has declared no size for some packet."""
+        return any(run["bytes_estimated"] for run in self.runs)
+
+    @property
     def has_violations(self) -> bool:
         """Whether any run delivered a copy too early, twice or never."""
         return any(count_violations(self.runs, name) for name in COUNTS)
@@ -72,18 +84,29 @@ def aggregate_points(rows: Sequence[Row], models: Sequence[str], header: int) ->
     """Group the rows by delay, processes and model, in the units of `COLUMNS`. Add `header` bytes to each packet."""
     grouped: dict[tuple[float, int, int], list[Row]] = {}
     for row in rows:
-        size = None if row["bytes"] is None else row["bytes"] + header * row["packets"]
+        sizes = {
+            name: row[name] + header * row["packets"]
+            for name in ("bytes", "estimated_bytes")
+            if row.get(name) is not None
+        }
         key = row["delay"], row["processes"], models.index(row["model"])
-        grouped.setdefault(key, []).append(row | {"bytes": size})
+        grouped.setdefault(key, []).append(row | sizes)
+    columns = ALL_COLUMNS if any(row["bytes_estimated"] for row in rows) else COLUMNS
     points = []
     for (delay, processes, index), runs in sorted(grouped.items()):
         means = {}
-        for name, column in COLUMNS.items():
-            values = [run[name] for run in runs]
+        for name, column in columns.items():
+            values = [run.get(name) for run in runs]
             if None not in values:  # a metric has a mean only if every run has measured it
-                means[name] = estimate_mean(value * column.factor for value in values)
+                means[name] = estimate_mean(run[name] * column.factor for run in runs)
         points.append(Point(models[index], processes, delay, runs, means))
     return points
+
+
+def choose_measure(points: Sequence[Point], metric: str) -> str:
+    """Return the name of the metric by which all points can be compared: `metric` itself, or its estimate."""
+    estimate = f"estimated_{metric}"
+    return estimate if estimate in ESTIMATED_COLUMNS and any(point.lacks_sizes for point in points) else metric
 
 
 def format_caption(load: Workload, seeds: int, header: int, models: Collection[LoadedModel] = ()) -> list[str]:
@@ -112,7 +135,8 @@ def _describe_models(models: Collection[LoadedModel]) -> Iterator[str]:
 
 def table_rows(points: Sequence[Point], columns: Sequence[str]) -> list[list[str]]:
     """Return the cells of the summary table. The first row holds the headings."""
-    cells = [["delay, s", "n", "model", *(COLUMNS[name].heading for name in columns), ""]]
+    columns = [choose_measure(points, name) for name in columns]
+    cells = [["delay, s", "n", "model", *(ALL_COLUMNS[name].heading for name in columns), ""]]
     for point in points:
         values = [format_estimate(point.means[name]) if name in point.means else "not measured" for name in columns]
         applies = {
@@ -138,7 +162,7 @@ def format_remarks(points: Sequence[Point]) -> list[str]:
         if any(run["cut_off"] for run in runs):
             lines.append(f"incomplete: {model} sent so many packets that a run was cut off.")
         if any(run["bytes_estimated"] for run in runs):
-            lines.append(f"{model} lacks control_bytes or signal_bytes, so in its packets {SIZE_RULE}.")
+            lines.append(f"{model} lacks control_bytes or signal_bytes, so in all packets {SIZE_RULE}.")
         if any(run["engine"] == "model" and run["causal_order_violations"] is None for run in runs):
             lines.append(f"{model}: a run was too long for its order of deliveries to be checked.")
     if any(point.is_growing for point in points):
@@ -162,15 +186,27 @@ def find_unchecked_models(rows: Sequence[Row], dependence: float | None) -> list
 
 
 def format_csv(points: Sequence[Point]) -> str:
-    """Return CSV with one row per metric and point. `low` and `high` bound the interval (empty for one seed)."""
+    """Return CSV with one row per metric and point. `low` and `high` bound the interval (empty for one seed).
+
+    If a model declares no sizes, all models get rows with estimates, and the column `measure` tells them apart.
+    """
     text = io.StringIO()
     writer = csv.writer(text, lineterminator="\n")
-    writer.writerow(["delay", "processes", "model", "figure", "mean", "low", "high", "seeds", "growing", "violated"])
+    has_estimates = any(point.lacks_sizes for point in points)
+    headings = ["delay", "processes", "model", "figure", "mean", "low", "high", "seeds", "growing", "violated"]
+    writer.writerow([*headings, "measure"] if has_estimates else headings)
     for point in points:
         model = escape_csv_formula(point.model)
         for name, mean in point.means.items():
-            bounds = [f"{x:.6g}" if mean.seeds > 1 else "" for x in (mean.low, mean.high)]
-            where = [f"{point.delay:g}", point.processes, model, COLUMNS[name].heading]
+            bounds = [f"{x:.6g}" if mean.seeds > 1 else "" for x in (max(mean.low, 0), mean.high)]  # no cost is < 0
+            where = [f"{point.delay:g}", point.processes, model, ALL_COLUMNS[name].heading]
             flags = int(point.is_growing), int(point.has_violations)
-            writer.writerow([*where, f"{mean.mean:.6g}", *bounds, mean.seeds, *flags])
+            measure = [_name_measure(point, name)] if has_estimates else []
+            writer.writerow([*where, f"{mean.mean:.6g}", *bounds, mean.seeds, *flags, *measure])
     return text.getvalue()
+
+
+def _name_measure(point: Point, metric: str) -> str:
+    if metric in ("bytes", "memory"):
+        return "estimated" if point.lacks_sizes else "declared"
+    return "estimated" if metric in ESTIMATED_COLUMNS else ""

@@ -68,6 +68,7 @@ class RunOutput(NamedTuple):
     free_since: Floats  # when its wait became false, or `NEVER`
     units: Int32s  # the size of its control information, in the unit of the algorithm's paper
     bytes: Int32s  # the same in bytes
+    numbers: Int32s  # [c]: how many numbers the Python model attaches; only KS and Jang record it
     digest: Words  # a hash of its control information; empty unless wanted, like `order`
     order: Int64s  # the copies in the order of their delivery
     parts: Int64s  # see `SIZE_COMPONENTS`

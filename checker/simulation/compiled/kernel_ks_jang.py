@@ -154,6 +154,7 @@ def record_ks_sizes(state: KS, schedule: Schedule, out: RunOutput, m: int, cell:
         copy_entries, copy_ids = entries + state.extra_entries[d], ids + state.extra_ids[d]
         out.units[c] = units + state.extra_units[d]
         out.bytes[c] = (ID_BYTES + NUMBER_BYTES) * copy_entries + ID_BYTES * copy_ids
+        out.numbers[c] = 2 * copy_entries + copy_ids
         if schedule.measured[c]:
             out.parts[FILLED_ENTRIES] += filled + state.extra_filled[d]
             out.parts[IDS] += copy_ids
@@ -216,6 +217,7 @@ def record_jang_sizes(state: Jang, schedule: Schedule, out: RunOutput, m: int, c
         constraints = state.constraints[schedule.dest[c]]
         out.units[c] = entries
         out.bytes[c] = NUMBER_BYTES * entries + ID_BYTES * ids + (ID_BYTES + NUMBER_BYTES) * constraints
+        out.numbers[c] = 2 * entries + ids + 2 * constraints
         if schedule.measured[c]:
             out.parts[FILLED_ENTRIES] += filled
             out.parts[IDS] += ids

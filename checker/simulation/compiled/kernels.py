@@ -139,6 +139,7 @@ def _allocate_output(schedule: Schedule, signals: int, detailed: bool) -> RunOut
         free_since=np.full(copies, NEVER),
         units=np.zeros(copies, np.int32),
         bytes=np.zeros(copies, np.int32),
+        numbers=np.zeros(copies, np.int32),
         digest=np.zeros(detailed_copies, np.uint64),
         order=np.zeros(detailed_copies, np.int64),
         parts=np.zeros(SIZE_COMPONENTS, np.int64),
@@ -182,4 +183,5 @@ def _build_outcome(out: RunOutput, seconds: float) -> Outcome:
         signal_times=out.signal_times[: out.signals[0]],
         signal_sizes=out.signal_sizes[: out.signals[0]],
         seconds=seconds,
+        numbers=out.numbers,
     )

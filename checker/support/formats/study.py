@@ -108,6 +108,11 @@ STUDY_COMPARISON = Format(
             "whether the model reports no size, so that it is estimated from the contents",
         ),
         "runs[].bytes": (float | None, "control bytes of all packets per copy, without --header"),
+        "runs[].estimated_bytes": (
+            Added[float | None],
+            "the same, estimated from the contents whatever the model reports: the one measure that all models have",
+        ),
+        "runs[].estimated_memory": (Added[float | None], "like memory, with waiting copies estimated in that way"),
         "runs[].packets": (float | None, "packets per copy, the copy included"),
         "runs[].latency": (float | None, "mean seconds from the application's send to the delivery"),
         "runs[].latency_99": (float | None, "the 99th percentile of these seconds"),
