@@ -129,7 +129,7 @@ class TlcOptions(RunOptions, ProblemOptions):
     write_spec: str | Path | None = option(
         None, "Only write the generated module, its configuration and the modules it extends.", FilePath(), "FOLDER"
     )
-    states: bool = option(False, "Compare the two sets of states, one by one (small bounds).")
+    states: bool = option(False, "Compare the states one by one in the whole bound, however many they are.")
     temporal: bool = option(
         False, "Let TLC check the refinement of CausalMulticast, and liveness under fairness, as well."
     )
@@ -360,9 +360,10 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
     from precede.checker.tlc.cross_check import specification as specs
     from precede.checker.tlc.cross_check.configuration import require_specification
     from precede.checker.tlc.cross_check.custom_specs import read_modules
+    from precede.checker.tlc.cross_check.dict_forms import DictForms
     from precede.checker.tlc.cross_check.outcome import CrossCheck
 
-    # Nobody has tested a supplied specification, so its states are compared one by one, at a smaller bound.
+    # Nobody has tested a supplied specification, so all its states are compared, and its default bound is smaller.
     is_supplied = any((options.generate, options.spec, options.write_spec)) or not specs.is_bundled(options.model)
     needs_states = is_supplied and options.simulate is None and options.scenario is None
     problem = options.build_problem(sends=SUPPLIED_SENDS if needs_states and options.sends is None else options.sends)
@@ -383,7 +384,8 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
                 raise
             lines = [*refutation.lines(), f"\nTLC was not run: {refusal}"]
             return CrossCheck(specs.Specification(problem, None), lines, refutation=refutation)
-    specification = specs.Specification(problem, modules, is_users=options.spec is not None)
+    is_users = options.spec is not None
+    specification = specs.Specification(problem, modules, is_users, DictForms() if is_users else None)
     loaded = problem.calls.loaded
     with specification.active():
         # Refuse what the specification cannot express: a scenario, these bounds and readings, or a property.

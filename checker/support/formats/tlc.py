@@ -30,6 +30,7 @@ TLC = Format(
             dict | None,
             "null, or the comparison of the two sets of states; with symmetry, TLC's states are taken in all renamings",
         ),
+        "state_sets.sends": (Added[int], "the bound on sends of both sets; that of the counts may be larger"),
         "state_sets.common": (int, "states in both"),
         "state_sets.only_precede": (int, "states that only precede found"),
         "state_sets.only_tlc": (int, "states that only TLC found"),
@@ -54,7 +55,7 @@ TLC = Format(
         ),
         "first_difference": (
             Added[dict | None],
-            "the first step at which the two differ; null if there is none, or the states were not compared",
+            "the first step at which the two differ; null if there is none, or it was not found",
         ),
         "first_difference.steps": (list[str], "a shortest run that ends in it; empty if the initial states differ"),
         "first_difference.taken_by": (Literal["both", "precede", "tlc"], "who can take it: both, precede or tlc"),

@@ -9,11 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from functools import lru_cache
+from functools import cache, lru_cache
 from itertools import chain, permutations
 from pathlib import Path
 from typing import NamedTuple
 
+from precede.checker.core.bounds import Bounds
 from precede.checker.core.result import Result
 from precede.checker.render.report import explain_incomplete
 from precede.checker.search.explicit.decoding import FullState
@@ -63,6 +64,8 @@ class StateSetComparison:
     """The same for a state that only TLC reaches."""
     unmatched: UnmatchedFields = field(default_factory=UnmatchedFields)
     """The fields of a state that could not be compared, because only one side has them."""
+    bounds: Bounds | None = None
+    """The bound of both sets, which may be smaller than that of the verdicts and counts."""
 
     @property
     def differ(self) -> bool:
@@ -190,7 +193,8 @@ def freeze_state(tla_state: TlaState) -> FrozenTlaState:
 
 def _pick_examples(states: set[FrozenTlaState]) -> tuple[TlaState, ...]:
     """Return the few states with the shortest text, deterministically."""
-    texts = {state: " ".join(f"{name} = {format_value(value)}" for name, value in sorted(state)) for state in states}
+    format_cached = cache(format_value)  # many states share the value of a variable
+    texts = {state: " ".join(f"{name} = {format_cached(value)}" for name, value in sorted(state)) for state in states}
     return tuple(map(dict, sorted(texts, key=lambda state: (len(texts[state]), texts[state]))[:MAX_EXAMPLES]))
 
 

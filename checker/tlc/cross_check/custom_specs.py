@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
 from typing import Any
@@ -20,6 +21,7 @@ from precede.checker.support.errors import SpecificationError
 from precede.checker.support.files import read_bytes
 from ..common.values import Value
 from . import mapping
+from .dict_forms import DictForms
 from .mapping import FRAMEWORK_VARIABLES
 from .python_values import get_fields, map_model_value, map_value
 from .state_mappings import STATE_MAPPINGS, StateMapping, TlaState
@@ -58,7 +60,9 @@ def _find_declared_names(pattern: re.Pattern[str], text: str) -> list[str]:
 
 
 @contextmanager
-def use_specification(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterator[None]:
+def use_specification(
+    loaded: LoadedModel, modules: Mapping[str, str], dict_forms: DictForms | None = None
+) -> Iterator[None]:
     """Make the first of `modules` (name -> source) the model's specification for this package, within the context.
 
     A field of the model's state maps to the variable of the same name, if any; a state without named fields maps to the
@@ -74,7 +78,8 @@ def use_specification(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterat
         if tla_specs.WORKLOAD_MODULE not in bases or not {"Spec", "TypeOK"} <= tla_specs.collect_definitions(root):
             raise SpecificationError(
                 f"the module {root} must extend CausalSystem or CausalTransport, and define Spec and TypeOK: "
-                "`precede tlc null --write-spec FOLDER` writes a small one to start from"
+                "docs/guides/tlc.md has an example, and `precede tlc null --write-spec FOLDER` writes a small one to "
+                "start from"
             )
         declared = {name for text in modules.values() for name in _find_declared_names(VARIABLES_CLAUSE, text)}
         variables = declared.difference(FRAMEWORK_VARIABLES)
@@ -82,7 +87,9 @@ def use_specification(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterat
             convert = partial(map_model_value, keeps_dict_order=ORDERED_MARKER in modules[root])
             STATE_MAPPINGS[model] = _map_by_name(variables, convert, splits_state=variables != {"state"})
         elif not keeps_built_in_mapping:
-            STATE_MAPPINGS[model] = _map_by_name(variables, map_value, splits_state=True)
+            STATE_MAPPINGS[model] = replace(
+                _map_by_name(variables, map_value, splits_state=True), dict_forms=dict_forms
+            )
         yield
 
 

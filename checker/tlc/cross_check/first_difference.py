@@ -8,7 +8,7 @@ after the two are compared down to their smallest parts, such as `clock[2][1]`; 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from itertools import pairwise
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -23,8 +23,6 @@ from .replay import map_run_state, replay_prefix
 from .state_mappings import TlaState
 from .transitions import StateNumbering, Transition, iter_precede_transitions, iter_tlc_transitions
 
-Successors = defaultdict[int, dict[int, str]]
-"""For the number of each state, the numbers of the next states with the actions that lead to them."""
 MAX_WHOLE_SET = 40
 """A set with more characters than this is shown without the elements that both sides have."""
 
@@ -89,12 +87,12 @@ def find_first_difference(calls: ModelCalls, bounds: Bounds, graph: Path) -> Fir
     `graph` has all transitions of TLC, from one worker. Raises EnvironmentProblem if it is unreadable.
     """
     numbering = StateNumbering()
-    theirs = _group(iter_tlc_transitions(graph, numbering))
+    theirs = Successors(iter_tlc_transitions(graph, numbering))
     initial = map_run_state(Run(calls, bounds))
     for number in numbering.initial:
         if values := list_differences(initial, dict(numbering.states[number])):
             return FirstDifference([], "both", None, values, {})
-    ours = _group(iter_precede_transitions(calls, bounds, numbering))
+    ours = Successors(iter_precede_transitions(calls, bounds, numbering))
     path = _find_fork(numbering(initial), ours, theirs) if numbering.initial else None
     if path is None:
         return None
@@ -107,13 +105,23 @@ def find_first_difference(calls: ModelCalls, bounds: Bounds, graph: Path) -> Fir
     return _explain(calls, bounds, states, list_lone_steps(our_next, their_next), list_lone_steps(their_next, our_next))
 
 
-def _group(transitions: Iterable[Transition]) -> Successors:
-    """Group transitions by their first state. Those that change nothing are left out: TLA+ always allows them."""
-    successors: Successors = defaultdict(dict)
-    for before, action, after in transitions:
-        if after != before:
-            successors[before].setdefault(after, action)
-    return successors
+class Successors:
+    """The steps from each state. The breadth-first transitions are read lazily, since most differences are early."""
+
+    def __init__(self, transitions: Iterator[Transition]) -> None:
+        self._transitions, self._unread = transitions, next(transitions, None)
+        self._steps: defaultdict[int, dict[int, str]] = defaultdict(dict)
+        self._depths: dict[int, int] = {}
+
+    def __getitem__(self, state: int) -> dict[int, str]:
+        """Return the numbers of the next states with their actions, for the initial state or a known successor."""
+        while self._unread and self._depths.setdefault(self._unread.before, 0) <= self._depths.get(state, 0):
+            before, action, after = self._unread
+            self._depths.setdefault(after, self._depths[before] + 1)
+            if after != before:  # TLA+ always allows a step that changes nothing
+                self._steps[before].setdefault(after, action)
+            self._unread = next(self._transitions, None)
+        return self._steps[state]
 
 
 def _find_fork(initial: int, ours: Successors, theirs: Successors) -> list[int] | None:

@@ -53,10 +53,11 @@ def map_state(model: str, state: FullState, channel: str = "unordered") -> TlaSt
     if get_model_class(model).semantic:
         variables["events"] = tuple(tuple(map(_map_event, process.past.events)) for process in state.locals)
     if get_model_class(model).direct:
-        return variables | {"network": frozenset(_map_packet(model, packet, count) for packet in state.transit)}
-    held = tuple(frozenset(map(map_sent, process.held)) for process in state.locals)
-    network = _map_channels(model, state.transit, count, channel in ORDERED_CHANNELS)
-    return variables | {"held": held, "network": network}
+        variables["network"] = frozenset(_map_packet(model, packet, count) for packet in state.transit)
+    else:
+        variables["held"] = tuple(frozenset(map(map_sent, process.held)) for process in state.locals)
+        variables["network"] = _map_channels(model, state.transit, count, channel in ORDERED_CHANNELS)
+    return mapping.dict_forms.adapt(variables) if mapping.dict_forms else variables
 
 
 def get_state_mapping(model: str) -> StateMapping:

@@ -64,12 +64,12 @@ class CrossCheck(JobResult):
     """A row for each figure, such as the number of states, with both values."""
     state_sets: StateSetComparison | None = None
     states_left_out: str | None = None
-    """Why the sets of states were not compared, although that was requested."""
+    """Why the sets of states were not compared."""
     reports_replay: bool = False
     """Whether the JSON says if the Python model has TLC's violation too."""
     written: WrittenFiles | None = None
     first_difference: FirstDifference | None = None
-    """The first step at which the two differ, if their states were compared."""
+    """The first step at which the two differ."""
     refutation: CheckOutcome | None = None
 
     @cached_property
@@ -231,6 +231,7 @@ def explain_violation(tlc: TlcResult) -> str:
 def _encode_state_sets(sets: StateSetComparison) -> dict[str, Any]:
     """Return the object under "state_sets" in the JSON of `precede tlc`."""
     return {
+        "sends": sets.bounds and sets.bounds.sends,
         "common": sets.common,
         "only_precede": sets.only_ours,
         "only_tlc": sets.only_tlc,

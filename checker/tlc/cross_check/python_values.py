@@ -20,6 +20,10 @@ from precede.checker.support.job_caches import per_job
 from ..common.values import Symbol, Value, function, record
 
 
+class DictItems(frozenset[Value]):
+    """The set of the pairs of a dict. A user's module may have a function in its place; see `dict_forms`."""
+
+
 def get_fields(value: Any) -> dict[str, Any]:
     """Return the fields of a named tuple, an object or a dict with strings as keys; else an empty dict."""
     if isinstance(value, dict):
@@ -50,11 +54,13 @@ def map_value(value: Any) -> Value:
         return value.name
     if isinstance(value, defaultdict) and value.default_factory:
         default = map_value(value.default_factory())
-        return frozenset(map_value((key, part)) for key, part in value.items() if map_value(part) != default)
+        return DictItems(map_value((key, part)) for key, part in value.items() if map_value(part) != default)
     if parts := get_fields(value):
         return record(**{name: map_value(part) for name, part in parts.items()})
-    if isinstance(value, set | frozenset | dict):
-        return frozenset(map(map_value, value.items() if isinstance(value, dict) else value))
+    if isinstance(value, dict):
+        return DictItems(map(map_value, value.items()))
+    if isinstance(value, set | frozenset):
+        return frozenset(map(map_value, value))
     return tuple(map(map_value, value)) if isinstance(value, tuple | list | deque) else value
 
 

@@ -155,6 +155,8 @@ def format_state_sets(sets: StateSetComparison) -> list[Text]:
     if sets.orbits is not None:
         counts += f"; up to the names of processes {sets.orbits:,}, and TLC kept {sets.kept:,}"
     lines = [Text(f"{verdict}: {counts}")]
+    if sets.bounds is not None:
+        lines[:0] = fit_lines([f"states compared for {describe_bounds(sets.bounds)}"])
     if unmatched.left_out:
         lines[:0] = fit_lines([f"left out, as constant or implied by the rest: {', '.join(unmatched.left_out)}"])
     if unmatched and not sets.common:  # every state differs in the unmatched fields, so examples show nothing more

@@ -18,6 +18,7 @@ from precede.checker.support.files import write_text
 from precede.checker.support.shell import format_command
 from .configuration import NO_DEADLOCK_CHECK, format_configuration, select_invariants
 from .custom_specs import use_specification
+from .dict_forms import DictForms
 
 _lock = threading.RLock()
 """Guards `SPEC_MODULES`, the global table of the name of each model's TLA+ module."""
@@ -30,11 +31,14 @@ class Specification(NamedTuple):
     modules: Mapping[str, str] | None
     is_users: bool = False
     """Whether the user supplied the modules, which may then use anything that TLC offers."""
+    dict_forms: DictForms | None = None
+    """For the user's modules: how they represent dicts, as far as the runs of TLC have shown."""
 
     @contextmanager
     def active(self) -> Iterator[None]:
         """Enter these modules in `SPEC_MODULES` as the model's specification. Other threads wait meanwhile."""
-        with _lock, use_specification(self.problem.calls.loaded, self.modules) if self.modules else nullcontext():
+        loaded = self.problem.calls.loaded
+        with _lock, use_specification(loaded, self.modules, self.dict_forms) if self.modules else nullcontext():
             yield
 
 

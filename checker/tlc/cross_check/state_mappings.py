@@ -18,6 +18,7 @@ from typing import Any
 from precede.models import Message
 from precede.models.ks import KSState
 from ..common.values import Function, Value, function, record
+from .dict_forms import DictForms
 from .python_values import map_value
 
 TlaState = dict[str, Value]
@@ -41,7 +42,8 @@ class StateMapping:
     `variables` maps a model state to the variables of one process. `control` and `signal` map the control information
     of a packet and of a signal, given the number of processes. `actions` has the specification's names for actions that
     it does not call Send, Receive, ReceiveSignal, Internal and Joint. `unmatched` is for a mapping by name: it returns
-    the fields of a model state for which the specification has no variable.
+    the fields of a model state for which the specification has no variable. `dict_forms` is for a module that may
+    represent a dict in either way.
     """
 
     variables: Callable[[Any], TlaState] = map_fields
@@ -49,6 +51,7 @@ class StateMapping:
     signal: Callable[[Any, int], Value] = map_control
     actions: dict[str, str] = field(default_factory=dict)
     unmatched: Callable[[Any], dict[str, Any]] | None = None
+    dict_forms: DictForms | None = None
 
 
 def map_message(message: Message) -> Function:

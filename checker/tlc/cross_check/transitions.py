@@ -10,6 +10,7 @@ specification has another name for one (`StateMapping.actions`).
 from __future__ import annotations
 
 import re
+from collections import deque
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple
@@ -46,7 +47,7 @@ class StateNumbering:
         self.numbers: dict[FrozenTlaState, int] = {}
         self.states: list[FrozenTlaState] = []
         self.initial: list[int] = []
-        """The numbers of TLC's initial states, once its graph is read."""
+        """The numbers of TLC's initial states, once its first transition is read."""
 
     def __call__(self, tla_state: TlaState) -> int:
         """Return the number of a state, assigning the next one if the state is new."""
@@ -68,7 +69,7 @@ def iter_precede_transitions(calls: ModelCalls, bounds: Bounds, numbering: State
 def iter_tlc_transitions(graph: Path, numbering: StateNumbering) -> Iterator[Transition]:
     """Yield the transitions in TLC's `graph` file, in order. Raises EnvironmentProblem if it is unreadable."""
     nodes: dict[str, int] = {}
-    edges: list[tuple[str, str, str]] = []
+    edges: deque[tuple[str, str, str]] = deque()  # TLC writes an edge before the state to which it leads
     try:
         with graph.open(encoding="utf-8") as file:
             for line in file:
@@ -79,11 +80,14 @@ def iter_tlc_transitions(graph: Path, numbering: StateNumbering) -> Iterator[Tra
                         numbering.initial.append(nodes[node["id"]])
                 elif edge := EDGE.match(line):
                     edges.append((edge["before"], edge["action"], edge["after"]))
-        for before, action, after in edges:
-            yield Transition(nodes[before], action, nodes[after])
+                while edges and edges[0][0] in nodes and edges[0][2] in nodes:
+                    before, action, after = edges.popleft()
+                    yield Transition(nodes[before], action, nodes[after])
+        if edges:
+            raise TlaParseError("a step leads to a state that is missing")
     except OSError as error:
         raise EnvironmentProblem(f"{graph} cannot be read: {error.strerror}") from None
-    except (TlaParseError, UnicodeDecodeError, KeyError) as error:
+    except (TlaParseError, UnicodeDecodeError) as error:
         raise EnvironmentProblem(f"{graph} is no graph of TLC that precede can read: {error}") from None
 
 
