@@ -77,6 +77,7 @@ def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | N
     """Search; then add a hint if messages to oneself cause a violation, and a note if none was possible at all."""
     from precede.checker.core.vacuity import qualify_unbreakable_order
     from precede.checker.search.self_hint import hinting_at_self_messages, suggest_self_messages
+    from .paper_notes import add_paper_notes
 
     problem = watch_inherited_steps(problem)
     with hinting_at_self_messages(problem):
@@ -88,6 +89,7 @@ def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | N
             outcome = replace(outcome, result=decide_minimality(problem, outcome.result, text_callback(progress)))
         else:
             outcome = _search_within_bounds(options, problem, progress)
+    outcome = replace(outcome, result=add_paper_notes(options, problem, outcome.result))
     for checked in outcome.result.properties:
         if checked.witness is not None:
             hint = outcome.hint or suggest_self_messages(problem, checked.name, checked.witness.schedule)

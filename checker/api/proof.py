@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.bounds import DESTS, Channel, Dests, SelfAddressed
+from precede.checker.core.claims import refuse_paper
 from precede.checker.core.job_scope import job_scope
 from precede.checker.core.problem import DEFAULT_PROCESSES
 from precede.checker.core.problem_options import ProblemOptions, Property, build_problem, with_default_integrity
@@ -103,6 +104,7 @@ class ProveOptions:
 
     def __post_init__(self) -> None:
         validate(self)
+        refuse_paper(self.properties, "the prover takes no lemmas about steps")
 
 
 def run_proof(options: ProveOptions, progress: ProgressLine | None = None, *, records_long_run: bool = True) -> Outcome:

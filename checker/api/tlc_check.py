@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, TypedDict, Unpack, overload
 
 from precede.checker.core.bounds import Channel, Dests, SelfAddressed
+from precede.checker.core.claims import refuse_paper
 from precede.checker.core.limits import Limits
 from precede.checker.core.problem import Problem
 from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions, Property
@@ -139,6 +140,7 @@ class TlcOptions(RunOptions, ProblemOptions):
 
     def __post_init__(self) -> None:
         super().__post_init__()
+        refuse_paper(self.properties, "only some lemmas have a TLA+ counterpart")
         for name in ("temporal", "symmetry", "states"):
             if self.simulate is not None and getattr(self, name):
                 raise UsageError(f"--{name} and --simulate exclude each other: random walks are finite samples")

@@ -38,11 +38,12 @@ BROKEN_PIPE = 141
 BUG = 70
 
 OPTION_SYNONYMS = {
-    "--sends": ("message", "msg", "broadcast", "multicast"),
-    "--processes": ("node", "peer", "site"),
+    "--sends": ("m", "message", "msg", "broadcast", "multicast"),
+    "--processes": ("n", "node", "peer", "site"),
     "--time-limit": ("timeout",),
     "--lose": ("drop",),
 }
+PROPERTY_GUESSES = {"--liveness": "Delivery", "--safety": "CausalOrder", "--optimality": "Minimality"}
 
 EXIT_CODES = """\b
 Exit codes:
@@ -217,6 +218,8 @@ def _suggest_synonym(error: click.UsageError) -> click.UsageError:
     """Let an unknown option suggest the one that means the same, where Click would take one that looks similar."""
     if isinstance(error, click.NoSuchOption) and error.ctx:
         flags = [flag for parameter in error.ctx.command.params for flag in parameter.opts]
+        if error.option_name in PROPERTY_GUESSES and "--property" in flags:
+            return click.UsageError(f"{error.message} Did you mean '--property {PROPERTY_GUESSES[error.option_name]}'?")
         word = error.option_name.rpartition("-")[2].removesuffix("s")  # so --max-messages counts too
         for flag in flags:
             if word in OPTION_SYNONYMS.get(flag, ()):

@@ -12,7 +12,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from precede.models.attribute_uses import is_built_in_class
 from precede.models.introspection import read_signature
 
 if TYPE_CHECKING:
@@ -51,12 +50,14 @@ READINGS = {
 SETTING_PROCESSES = 3
 """The number of processes for which the values in `SETTINGS` were chosen. It is the default of a check."""
 SETTINGS = {
-    "SAAlgorithm": CheckDefault(
+    "C. Sanchez, A. Alvarez, short paper, DISC 2000, Section 3": CheckDefault(
         "--set", "K=3", "K=0", "3 processes send no extra message with the paper's smallest threshold, n + 1"
     ),
-    "SAPhases": CheckDefault("--set", "K=2", "K=0", "4 unicasts never change the phase with the threshold n + 1"),
+    "our construction, suggested by C. Sanchez, A. Alvarez, DISC 2000, Section 5": CheckDefault(
+        "--set", "K=2", "K=0", "4 unicasts never change the phase with the threshold n + 1"
+    ),
 }
-"""By the name of a built-in class, for its subclasses too: a parameter with which all its steps run."""
+"""By the `source` of a built-in class, for its subclasses and copies too: a parameter with which all its steps run."""
 
 STEP_OPTIONS = {
     "synchronous": {"a1": "--reading KS-27b"},
@@ -89,8 +90,8 @@ def find_default_setting(model: Model, chosen: Sequence[str], processes: int) ->
     that parameter.
     """
     cls = type(model)
-    bases = (base.__name__ for base in cls.__mro__ if is_built_in_class(base))
-    default = next((SETTINGS[name] for name in bases if name in SETTINGS), None)
+    sources = (str(vars(base).get("source")) for base in cls.__mro__)
+    default = next((SETTINGS[source] for source in sources if source in SETTINGS), None)
     if default is None or processes != SETTING_PROCESSES:
         return None
     name, _, original = default.original.partition("=")

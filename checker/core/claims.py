@@ -5,13 +5,20 @@ The claims are defined in a higher layer; this module has only their type, and t
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from importlib import import_module
 
+from precede.checker.support.errors import UsageError
+from precede.models import Model
+from precede.models.catalog import CATALOG
+
 CLAIMS_PACKAGE = "precede.checker.papers.properties"
 """Defines the claims. It builds on this package, and is loaded by name when a claim is first looked up."""
+PROMISES_MODULE = "precede.checker.papers.promises"
 ID_PREFIX = "C-"
+PAPER = "paper"
+"""The name that stands for all that a model's paper promises."""
 
 Predicate = Callable[..., bool]
 
@@ -47,3 +54,31 @@ def find_claim(id: str) -> Claim | None:
     if not id.upper().startswith(ID_PREFIX):
         return None
     return next((claim for claim in load_claims().values() if claim.id.lower() == id.lower()), None)
+
+
+def find_original(model: Model) -> str:
+    """Return the name of the built-in model that `model` is, extends or was copied from. Raises UsageError if none.
+
+    A copy is known by its `title`, or else by its `source`, which stands for the first model that cites it.
+    """
+    for base in type(model).__mro__:
+        for attribute in ("title", "source"):
+            for name, cls in CATALOG.items():
+                if vars(base).get(attribute) == getattr(cls, attribute):
+                    return name
+    raise UsageError(
+        f"--property {PAPER} needs a built-in model, a subclass of one, or a copy of its full file with its `source`: "
+        "the lemmas read that model's variables, and a one-page model has others"
+    )
+
+
+def list_promises(model: Model) -> dict[str, str]:
+    """Return the ids of the true claims of a model's paper, each with the paper's statement. Raises UsageError."""
+    promises: dict[str, str] = import_module(PROMISES_MODULE).list_promises(find_original(model), model)
+    return promises
+
+
+def refuse_paper(properties: Sequence[object], reason: str) -> None:
+    """Raise UsageError if the properties include `PAPER`."""
+    if PAPER in properties:
+        raise UsageError(f"--property {PAPER} is for `precede check`: {reason}")

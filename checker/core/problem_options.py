@@ -97,9 +97,9 @@ class ProblemOptions:
     )
     properties: tuple[Property, ...] = _model_option(
         (),
-        "A property, or path.py:name for your own; may be repeated.  [default: what the model claims; CausalOrder, and "
-        "for check and explore Integrity, unless your own class leaves them out; with faults also Delivery and "
-        "Integrity]",
+        "A property, or path.py:name for your own; may be repeated. The name paper stands for all that the model's "
+        "paper promises.  [default: what the model claims; CausalOrder, and for check and explore Integrity, unless "
+        "your own class leaves them out; with faults also Delivery and Integrity]",
         metavar="NAME",
         keyword="property",
     )

@@ -21,7 +21,7 @@ from precede.models.attribute_uses import is_built_in_class
 from precede.models.catalog import CATALOG
 from precede.models.references import split_file_reference
 from precede.models.validation import suggest_property
-from .claims import find_claim
+from .claims import PAPER, find_claim, find_original, list_promises
 from .external import NO_FAILURE, Body, ExternalProgram, ProgramState
 from .loading.named_files import run_file
 from .loading.user_code import format_names
@@ -188,7 +188,7 @@ def select_properties(
     faulty: bool = False,
     beside: Sequence[str | UserProperty] = (),
 ) -> tuple[str | UserProperty, ...]:
-    """Resolve `specs`: built-in names, claim ids such as C-KS-L1, path/to/file.py:function, or functions.
+    """Resolve `specs`: built-in names, claim ids such as C-KS-L1, "paper", path/to/file.py:function, or functions.
 
     Without `specs`, return the model's `default_properties`, plus `FAULT_PROPERTIES` if `faulty`. `name` is the
     model's name. Results are keyed by name, so each property gets a unique one, also among those in `beside`. Raises
@@ -196,6 +196,10 @@ def select_properties(
     """
     if not specs:
         return tuple(dict.fromkeys((*default_properties(model), *(FAULT_PROPERTIES if faulty else ()))))
+    if PAPER in specs:
+        defaults = add_integrity(select_properties((), model, faulty=faulty), model)
+        promised = (*map(property_name, defaults), *CATALOG[find_original(model)].claims, *list_promises(model))
+        specs = [each for spec in specs for each in (promised if spec == PAPER else (spec,))]
     for_programs = {NO_FAILURE: NO_FAILURE_PROPERTY} if isinstance(model, ExternalProgram) else {}
     named = {
         spec: for_programs.get(spec) or _find_claim(spec, name) or _resolve_property(spec, model)

@@ -7,10 +7,16 @@ from dataclasses import replace
 
 from precede.checker.core.problem import Problem
 from precede.checker.core.property_records import MINIMALITY
-from precede.checker.core.result import PropertyResult, Result
+from precede.checker.core.result import PropertyResult, Restriction, RestrictionKind, Result
 from precede.checker.support.stop_reason import StopReason, reason_of, time_is_up
 from precede.checker.support.verdicts import Verdict
 from .analysis import HeaderAnalysis, list_required_properties
+from .result import OPTIMALITY
+
+WEAK_SENSE = (
+    "the model declares no facts, so Minimality means only that no whole part of the header can go, and is not "
+    + OPTIMALITY
+)
 
 
 def add_required_properties(problem: Problem) -> Problem:
@@ -26,7 +32,12 @@ def decide_minimality(problem: Problem, result: Result, on_text: Callable[[str],
     if result.stop_reason in (None, StopReason.OTHER):
         limit = problem.limits.seconds if problem.limits else None
         analysis = HeaderAnalysis(problem, limit and limit - result.seconds, on_text).decide()
-        note = f"{analysis.summary}; `precede minimal` has the runs, and the distance from the optimum"
+        summary = analysis.summary
+        if analysis.holds:
+            restriction = Restriction(RestrictionKind.COVERAGE, WEAK_SENSE)
+            result = replace(result, recorded_restrictions=(*result.recorded_restrictions, restriction))
+            summary += ", which is not optimality"
+        note = f"{summary}; `precede minimal` has the runs, and the distance from the optimum"
         verdict = PropertyResult(MINIMALITY.name, analysis.verdict, note=note, evaluated=analysis.evaluated)
         result = replace(result, seconds=result.seconds + analysis.seconds)
         if analysis.stopped:

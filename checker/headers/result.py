@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from .distance import Distance
     from .refutation import Failure
 
+OPTIMALITY = "the optimality of Kshemkalyani and Singhal"
 MAX_PRINTED_STEPS = 24
 INDEX = r"(?:[\[({=]|, |is |to |the )%s(?:[\])}, ]|$)"
 """A regular expression for a word as a whole index in a path, as the k in `control[k]` or "whose source is k"."""
@@ -181,7 +182,9 @@ class HeaderResult(JobResult):
 
     @property
     def restrictions(self) -> list[str]:
-        """What the advice to remove parts assumes."""
+        """What "holds" does not mean, or what the advice to remove parts assumes."""
+        if self.holds:
+            return [f"that is weaker than {OPTIMALITY}"]
         return ["assuming no duplicates or losses"] if self.removable and not self.fault else []
 
     def lines(self) -> Iterator[str | Text]:
@@ -196,7 +199,7 @@ class HeaderResult(JobResult):
             yield heading
         else:
             yield heading
-            yield f"{self.verdict}: {self.summary}"
+            yield append_restrictions(f"{self.verdict}: {self.summary}", self.restrictions)
         if self.fault:
             yield from _format_failure(self.fault)
             return

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -28,6 +28,7 @@ from .rows import RegistryRow
 from .session import DecidedRow, Session
 from .tasks import DEFAULT_Z3_SEEDS, TaskContext
 
+PAPER_PREFIXES = {"ks": "KS", "jang": "J", "gk": "GK", "sa": "SA"}
 MAX_DETAILED_ROWS = 30
 """The text has the evidence of each row only if ids select at most this many."""
 
@@ -107,6 +108,17 @@ def find_rows(options: ClaimsOptions) -> list[RegistryRow]:
     kind = options.kind
     rows = [row for row in load_registry() if kind == "all" or row.is_claim == (kind == "claims")]
     return list(select_rows(rows, options.ids))
+
+
+def find_listed_rows(options: ClaimsOptions) -> list[RegistryRow]:
+    """Like `find_rows`, but the name of a paper's model, such as ks, selects that paper's claims and readings."""
+    if options.fixed_kind or options.only_readings:
+        return find_rows(options)
+    ids: list[str] = []
+    for word in options.ids:
+        prefix = PAPER_PREFIXES.get(word.lower())
+        ids += [f"C-{prefix}-", f"{prefix}-"] if prefix else [word]
+    return find_rows(replace(options, ids=tuple(ids)))
 
 
 def run_claims(options: ClaimsOptions, progress: ProgressLine | None = None) -> ClaimsReport:

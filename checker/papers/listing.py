@@ -28,15 +28,27 @@ VERDICT_ORDER = ("proved", "holds up to", "no effect", "refuted", "open")
 def listing_lines(rows: Sequence[RegistryRow]) -> Iterator[Text]:
     """Yield a heading, the rows and their totals for each paper; for several papers, also the totals of all."""
     groups = _group_by_paper(rows)
+    yield Text("recorded verdicts: nothing is run now; `precede claims ID` decides one again")
     for prefix, group in groups.items():
         model = find_model(group[0].about)
         yield Text(PAPERS.get(prefix) or MIXED.get(prefix) or credit_title(model.title, model.status), style="bold")
-        yield from format_table([row.id, row.about, style_verdict(row.verdict), row.statement] for row in group)
+        claims = sorted((row for row in group if row.is_claim), key=lambda row: not row.is_theorem)
+        readings = [row for row in group if not row.is_claim]
+        yield from _format_rows(claims)
+        if claims and readings:
+            yield Text(
+                "  readings of ambiguous steps: a refuted one is only a wrong way to read the paper", style="bold"
+            )
+        yield from _format_rows(readings)
         yield Text(f"  {format_totals(group)}", style="bold")
         if len(groups) > 1:
             yield Text()
     if len(groups) > 1:
         yield Text(f"in total {format_totals(rows)}", style="bold")
+
+
+def _format_rows(rows: Sequence[RegistryRow]) -> list[Text]:
+    return format_table([row.id, row.about, style_verdict(row.verdict), row.statement] for row in rows) if rows else []
 
 
 def _group_by_paper(rows: Sequence[RegistryRow]) -> dict[str, list[RegistryRow]]:

@@ -140,6 +140,11 @@ class RegistryRow:
         return self.id.startswith("C-")
 
     @property
+    def is_theorem(self) -> bool:
+        """Whether this is a numbered theorem of a paper, such as C-KS-T4."""
+        return re.fullmatch(r"C-\w+-T\d+", self.id) is not None
+
+    @property
     def deciding(self) -> tuple[Evidence, ...]:
         """The evidence that counts towards the verdict: all except that about a repair or another reading."""
         return tuple(evidence for evidence in self.evidence if evidence.decides)

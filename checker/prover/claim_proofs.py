@@ -39,6 +39,8 @@ from .smtlib import claim_queries, write_queries
 
 ParseProblem = Callable[[Sequence[str]], Problem]
 """Returns the problem for arguments of `precede check`, with which a refutation names its counterexample."""
+PAPER_MODELS = {"C-KS-": "ks", "C-J-": "jang", "C-GK-": "gk", "C-SA-": "sa", "C-B-1-rst": "rst"}
+"""The Python model of each paper's algorithm, by the start of the ids of its claims."""
 
 
 class ClaimProofs(JobResult):
@@ -110,6 +112,9 @@ class ClaimProofs(JobResult):
             [p.theorem.id, p.theorem.source, p.verdict, str(p.conditions), f"{p.seconds:.1f} s"] for p in self._proofs
         ]
         yield from format_table([["claim", "source", "verdict", "conditions", "time"], *rows], right=(3, 4))
+        commands = dict.fromkeys(f"`{_find_model_command(claim) or 'precede prove MODEL'}`" for claim in self._claims)
+        yield "about: a separate encoding of the paper in Z3, which does not read the Python models"
+        yield f"to prove the Python code: {', '.join(commands)}"
         yield ""
         for proof in self._proofs if self._in_detail else ():
             yield "\n".join(describe_claim(proof.theorem, self._formulas)) + "\n"
@@ -151,6 +156,7 @@ class ClaimProofs(JobResult):
                 "statement": proof.theorem.statement,
                 "formula": proof.theorem.formula or None,
                 "verdict": proof.verdict,
+                "model_command": _find_model_command(proof.theorem),
                 "repaired": proof.theorem.repaired or None,
                 "assumptions": list(proof.theorem.assumptions),
                 "on_paper": list(proof.theorem.on_paper),
@@ -163,6 +169,11 @@ class ClaimProofs(JobResult):
             for proof in self._proofs
         ]
         return PROOFS.document(seeds=self._seeds, claims=claims)
+
+
+def _find_model_command(claim: Theorem) -> str | None:
+    """Return the command that proves the Python model of the claim's paper, if it is one of `PAPER_MODELS`."""
+    return next((f"precede prove {model}" for start, model in PAPER_MODELS.items() if claim.id.startswith(start)), None)
 
 
 def _write_counterexample(claim: Theorem, folder: Path, parse: ParseProblem) -> Path | None:

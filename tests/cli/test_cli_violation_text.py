@@ -145,7 +145,9 @@ def test_every_example_can_be_parsed():
 
 
 def test_claims_are_listed_by_paper_with_totals(capsys):
-    *papers, total = printed("claims --list", capsys, 0).split("\n\n")
+    notice, listing = printed("claims --list", capsys, 0).split("\n", 1)
+    *papers, total = listing.split("\n\n")
+    assert notice.startswith("recorded verdicts")
     assert papers[0].startswith("Kshemkalyani and Singhal, 1998\n  C-KS-")
     counts = [len(paper.splitlines()) - 2 for paper in papers]
     assert [int(paper.splitlines()[-1].split()[0]) for paper in papers] == counts

@@ -86,7 +86,7 @@ def compare_on_all_runs(page, full, sends):
         for step in alternatives(getattr(page, method)(deepcopy(on_page[state]), deepcopy(on_page.get(event, event)))):
             after, packets = full_state(page, step.state), {full_packet(page, sent): sent for sent in step.packets}
             on_page.update({after: step.state} | packets)
-            if isinstance(page, KS):
+            if isinstance(page, KS | Jang):
                 assert page.state_facts(step.state) == full.state_facts(after)
                 assert all(page.packet_facts(own) == full.packet_facts(packet) for packet, own in packets.items())
             translated.append((after, set(packets), tuple(step.delivered), step.depends_on))
@@ -192,7 +192,7 @@ def test_a_copy_is_checked_by_the_command_in_its_first_comment(name, copied, cap
 @pytest.mark.sample(1, always=("ks",))
 @pytest.mark.parametrize("name", CLASS_NAMES)
 def test_a_copy_is_proved(name, copied, capsys):
-    properties = ["CausalOrder", "Delivery", *(["Minimality"] if name == "ks" else [])]
+    properties = ["CausalOrder", "Delivery", *(["Minimality"] if name in ("ks", "jang") else [])]
     options = [f"--property={each}" for each in properties]
     assert run(["prove", f"{copied.name}:{CLASS_NAMES[name]}", "--sends", "2", *options]) == 0
     assert re.findall(r"(?m)^  (\w+) +proved$", capsys.readouterr().out) == properties

@@ -82,7 +82,7 @@ def test_the_published_algorithm_refutes_exactly_the_known_false_claims(dests: s
         # Each delivery depends on the previous event of its process.
         ({"deliveries": "c"}, {}),
         # A packet counts its own message, so it waits for more than in RST (FC-rst-msg).
-        ({"order": "c"}, {"FC-rst-msg": 3}),
+        ({"order": "c"}, {"FC-rst-msg": 3, "FC-local": 5}),
     ],
     ids=str,
 )
@@ -102,7 +102,7 @@ def test_where_e1_is_true_at_every_send_no_wait_of_rst_is_saved() -> None:
         | FALSE_AS_WORDED
         | FALSE_FOR_SMALLEST_MCV
         | FALSE_CAUSALITY_LEFT
-        | {"FC-wait-0": 2, "FC-wait-1": 3}
+        | {"FC-wait-0": 2, "FC-wait-1": 3, "FC-local": 4}
     )
     assert refuted_claims(GK(precedence="b"), sends=3, dests="unicast") == expected
 

@@ -41,7 +41,7 @@ class Stopped(Mine):
     def receive(self, state, packet):
         raise KeyboardInterrupt
 """
-COMPARED_METRICS = ("bytes", "packets", "latency", "latency_99", "memory")
+COMPARED_METRICS = ("bytes", "packets", "latency", "latency_99", "memory", "estimated_bytes", "estimated_memory")
 REAL_RENDER_FIGURE = figure.render_figure
 
 

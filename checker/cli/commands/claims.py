@@ -27,7 +27,7 @@ from ..common.result_output import run_and_report
 verdict_options = apply_options(
     click.argument("ids", nargs=-1, metavar="[ID]..."),
     declared_options(ClaimsOptions, "check", "quick"),
-    click.option("--list", "only_list", is_flag=True, help="List the registered verdicts, and decide nothing."),
+    click.option("--list", "only_list", is_flag=True, help="List the recorded verdicts, and decide nothing."),
     declared_options(ClaimsOptions, "witnesses", "keep"),
     json_option,
 )
@@ -99,7 +99,7 @@ def _write_pages(folder: Path) -> int:
 
 def _decide(only_list: bool, json_target: str | None, **values: Any) -> int:
     """Decide the named rows of the registry, or only list their expected verdicts. Return the exit code."""
-    from precede.checker.papers.claim_check import find_rows, run_claims
+    from precede.checker.papers.claim_check import find_listed_rows, run_claims
     from precede.checker.papers.listing import listing_lines
 
     options = ClaimsOptions(**values)
@@ -108,6 +108,6 @@ def _decide(only_list: bool, json_target: str | None, **values: Any) -> int:
         return run_and_report(run_claims, options, json_target=json_target)
     reject_other_options("--list, which decides nothing", "only_list", "ids", "only_readings", "both")
     out = console_for(None)
-    for line in listing_lines(find_rows(options)):
+    for line in listing_lines(find_listed_rows(options)):
         out.print(line)
     return HOLDS

@@ -115,6 +115,17 @@ def _source_rows(name: str) -> list[tuple[str, str]]:
     ]
 
 
+def _format_theorems(name: str) -> list[Any]:
+    from precede.checker.papers.loader import load_registry
+    from precede.checker.render.report import format_table
+
+    theorems = [row for row in load_registry() if row.is_theorem and row.about == name] if name in ONE_PAGE else []
+    if not theorems:
+        return []
+    rows = format_table([(row.id, row.verdict, row.statement) for row in theorems], indent=4)
+    return ["  theorems, with their recorded verdicts", *rows]
+
+
 def _format_entry(entry: dict[str, Any]) -> list[Any]:
     from rich.text import Text
 
@@ -128,10 +139,14 @@ def _format_entry(entry: dict[str, Any]) -> list[Any]:
     checked += "".join(f" and {option}" for option in entry["check_defaults"])
     keys = ("source", "status", "assumes", "load", "channel", "size")
     lines += format_table([(key, entry[key]) for key in keys if entry[key]])
-    lines += format_table([("checked", checked), ("claims", ", ".join(entry["claims"]) or "none")])
+    lines += format_table([("checked", checked)])
+    lines += _format_theorems(entry["name"])
     for key, parameter in entry["parameters"].items():
         default = "none" if parameter["default"] == [] else parameter["default"]
         lines += format_table([(f"--set {key}", f"{parameter['description']} (default {default})")])
+    lines += format_table([("claims", ", ".join(entry["claims"]) or "none")])
+    if entry["readings"]:
+        lines.append(Text("  readings of ambiguous steps, for --reading"))
     for id, reading in entry["readings"].items():
         lines += format_table([(id, reading["question"])])
         variants = [(f"{id}{letter}", f"{text} (default)" if letter == reading["default"] else text)

@@ -32,6 +32,7 @@ from ..common.options import (
 from ..common.program_options import takes_program
 from ..common.result_output import print_frames, report, run_and_report
 from ..common.trace_input import message_options, read_with_hints
+from ..help.guesses import GuessingGroup
 from .programs import inputs
 from .trace_formats import draw, export, import_, scenario
 from .trace_pages import examples, gallery, html
@@ -40,7 +41,7 @@ if TYPE_CHECKING:
     from rich.text import Text
 
 
-@click.group()
+@click.group(cls=GuessingGroup)
 def trace() -> None:
     """Show, draw, replay, validate or shrink a trace that `precede check` or `precede tlc` wrote with --trace."""
 

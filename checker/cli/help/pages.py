@@ -16,6 +16,7 @@ import click
 
 from precede.checker.support.options import Section
 from ..common.declared_options import SectionOption
+from .guesses import GuessingGroup
 
 ARGUMENTS = "precede.arguments"
 """The key under which `Context.meta` keeps the whole command line, for hints that repeat it with --open."""
@@ -199,7 +200,7 @@ def _write_commands(titles: Iterable[str], formatter: click.HelpFormatter, witho
             formatter.write_dl([(name.ljust(width), sentence) for name, sentence in commands if name not in without])
 
 
-class GroupedCommands(click.Group):
+class GroupedCommands(GuessingGroup):
     """A group whose help lists the commands as `COMMAND_GROUPS` does."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:

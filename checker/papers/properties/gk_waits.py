@@ -13,15 +13,24 @@ The matrix SP of a copy counts, per channel, the messages for which it must wait
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import Any
 
 from precede.checker.core.causal_past import MessageId, Past, Sent
 from precede.models import Message, Packet
 from precede.models.gk import GKState
 from .gk import attached_controls, last_event_kind
-from .gk_events import RST_matrix, as_counts, matrix_leq, measure_false_causality
+from .gk_events import (
+    RST_matrix,
+    as_counts,
+    count_sent_within,
+    known_pasts,
+    last_clocks,
+    matrix_leq,
+    measure_false_causality,
+)
 from .ks_quantities import find_sent
-from .registry import gk_claim
+from .registry import gk_claim, iter_steps
 
 
 def awaited_messages(SP: tuple[tuple[int, ...], ...], d: int, past: Past) -> frozenset[MessageId]:
@@ -57,6 +66,42 @@ def MC_has_no_more_false_pairs(process: int, past: Past) -> bool:
         return True
     pairs = measure_false_causality(process, past)
     return pairs.MC <= pairs.EC
+
+
+@lru_cache(maxsize=100_000)
+def list_local_prefix(past: Past) -> frozenset[Sent]:
+    """Return the messages in MC as Figure 3 computes it: E1 knows only how far the process itself has moved MCV."""
+    prefix, own_MCV = frozenset[Sent](), 0
+    for number, (kind, sent, depends_on) in enumerate(past.events, 1):
+        if sent and kind == "delivery":
+            prefix |= list_local_prefix(sent.past.after_send(sent.message, sent.depends_on))
+        elif sent and depends_on > own_MCV:
+            prefix, own_MCV = sent.past.sent, number
+    return prefix
+
+
+@gk_claim(
+    "C-GK-FC-local",
+    "a copy waits only for messages in the prefix MC, as far as its sender can know it, and older ones on its channel",
+)
+def only_local_MC_is_awaited(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
+    """Section 3.4, also if copies carry no vectors (GK-5a): a receiver that has just those messages takes the copy."""
+    if not isinstance(event, Message):
+        return True
+    n, prefix = len(before.DELIV), list_local_prefix(past)
+    MC = count_sent_within(known_pasts(process, past), last_clocks(process, past).MCV, n)
+    for packet in model.emission(before, event, past.events[-1].depends_on).packets:
+        d, receiver = packet.to, model.start(packet.to, n)
+        senders = [sent.message.sender for sent in prefix if d in sent.message.dests]
+        allowed = [max(senders.count(k), MC[k - 1][d - 1]) for k in range(1, n + 1)]
+        allowed[process - 1] = past.count_from(process, d) - 1
+        if isinstance(receiver.DELIV[0], int):
+            is_ready = any(iter_steps(model.receive(receiver._replace(DELIV=tuple(allowed)), packet)))
+        else:  # GK-2c has sets of messages in place of counts
+            is_ready = all(row[d - 1] <= most for row, most in zip(as_counts(packet.control.SP), allowed, strict=True))
+        if not is_ready:
+            return False
+    return True
 
 
 @gk_claim("C-GK-FC-pairs-0", "the prefix MC of a send has no falsely ordered pair of events")

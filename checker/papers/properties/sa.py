@@ -55,8 +55,10 @@ def delivered_implies_carried(model: SA, process: int, before: SAState, event: E
         return True
     i, carried = event.sender, event.control
     # If the receiver now counts m for destination d, then d's column on m is implied, and needs no further check.
+    # That count may already have left on an extra message of this step.
+    transmitted = transmitted_by(model, before, event, after) or ()
     for d in event.message.dests - {process}:
-        if after.M[i - 1][d - 1] > carried[i - 1][d - 1]:
+        if demanded_deliveries(model, before, after.M, transmitted, d)[i - 1] > carried[i - 1][d - 1]:
             carried = without_column(carried, d)
     return step_implies(carried, model, process, before, event, after)
 
@@ -206,7 +208,7 @@ def carried_column(transmitted: Packet | Signal) -> Vector:
 
 def counts_extras(model: SA) -> bool:
     """Return whether the model's reading counts extra messages in M."""
-    return model.extras_counted in ("a", "c")
+    return getattr(model, "extras_counted", "a") in ("a", "c")  # a subclass of `SAAlgorithm` has no readings
 
 
 def extras_possible(model: SA, past: Past, n: int) -> bool:
@@ -214,7 +216,7 @@ def extras_possible(model: SA, past: Past, n: int) -> bool:
     # Each channel in use is at most one non-zero entry. Under SA-2b, K entries are already too many.
     channels = {(s.message.sender, d) for s in past.sent for d in s.message.dests}
     min_K = min(model.threshold(p, n) for p in range(1, n + 1))
-    return len(channels) > min_K or (len(channels) == min_K and model.exceeded == "b")
+    return len(channels) > min_K or (len(channels) == min_K and getattr(model, "exceeded", "a") == "b")
 
 
 def user_messages(past: Past, i: int, j: int) -> list[tuple[int, int]]:

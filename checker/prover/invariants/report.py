@@ -14,7 +14,7 @@ from dataclasses import replace
 
 from rich.text import Text
 
-from precede.checker.core.departures import readings_suffix
+from precede.checker.core.departures import describe_departures, readings_suffix
 from precede.checker.render import report
 from precede.checker.render.report import (
     describe_bounds,
@@ -205,12 +205,22 @@ def _format_verdicts(outcome: ProofFindings) -> Iterator[str | Text]:
         if outcome.remedy and outcome.remedy.direct_model:
             yield outcome.remedy.direct_model
         yield from warning_lines(outcome.warnings)
+        yield from _format_choices(outcome)
         yield ""
         yield from _format_property_table(outcome)
     if outcome.stopped and outcome.verdict == Verdict.PROVED:
         yield f"\nthe proof stands, but the search for a blocked sender is incomplete: {outcome.stopped}"
     elif outcome.stopped:
         yield f"\nincomplete: {outcome.stopped}"
+
+
+def _format_choices(outcome: ProofFindings) -> Iterator[str]:
+    """Yield the readings that depart from the paper, and the parameters that have kept their defaults."""
+    loaded = outcome.question.calls.loaded
+    yield from (f"reading: {notice}" for notice in describe_departures(loaded.name, loaded.readings))
+    for name, (_, parameter) in loaded.model.parameters().items():
+        if name not in loaded.settings and isinstance(value := getattr(loaded.model, name), int):
+            yield f"parameter: only for {name}={value} ({parameter.description})".removesuffix(" ()")
 
 
 def _format_property_table(outcome: ProofFindings) -> list[Text]:

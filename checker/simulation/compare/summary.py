@@ -43,7 +43,7 @@ ESTIMATED_COLUMNS = {
 }
 """If a model declares no sizes, these replace "bytes" and "memory" for all models, so that a table has one measure."""
 ALL_COLUMNS = COLUMNS | ESTIMATED_COLUMNS
-ESTIMATE_NOTE = "The bytes of ALL models are estimated from the Python values in their packets, keys of dicts included."
+ESTIMATE_NOTE = "The bytes of all models are estimated from the Python values in their packets, keys of dicts included."
 MAIN_COLUMNS = ("bytes", "packets", "latency", "memory")
 GROWTH_THRESHOLD = 1.1
 """A point is not in a steady state if, with every seed, bytes or latency grew by this factor while measured."""

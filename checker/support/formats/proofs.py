@@ -32,6 +32,10 @@ PROOFS = Format(
         "claims[].statement": (str, "what it says"),
         "claims[].formula": (str | None, "what is proved, where the statement does not say it as it is; or null"),
         "claims[].verdict": (Literal["proved", "refuted", "open"], "proved, refuted (false as printed) or open"),
+        "claims[].model_command": (
+            Added[str | None],
+            "the verdict is about a separate encoding of the paper; this command proves its Python model, or is null",
+        ),
         "claims[].repaired": (str | None, "for a refuted claim, the statement that is proved instead, or null"),
         "claims[].assumptions": (list[str], "what is assumed, one string each"),
         "claims[].on_paper": (list[str], "the names of the arguments that are not mechanised"),

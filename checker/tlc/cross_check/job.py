@@ -2,8 +2,8 @@
 
 Two independent descriptions of an algorithm that give the same states are good evidence that both are right. The
 comparison covers verdicts, counts and the sets of states. Counts alone are weak evidence, since most algorithms have
-one state for each history of sends and deliveries, whatever their variables hold. A caller makes a `Specification`, and a
-`TlcRun` for it. `cross_check_with_tlc` then returns a `CrossCheck`.
+one state for each history of sends and deliveries, whatever their variables hold. A caller makes a `Specification`, and
+a `TlcRun` for it. `cross_check_with_tlc` then returns a `CrossCheck`.
 """
 
 from __future__ import annotations
