@@ -74,7 +74,12 @@ def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Jo
 
 
 def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> JobResult:
-    """Search; then add a hint if messages to oneself cause a violation, and a note if none was possible at all."""
+    """Run the search of a plain check, and qualify its outcome.
+
+    Minimality without declared facts is decided by removing parts of the header. A violation gets a hint if messages to
+    oneself cause it, and "holds" is qualified if the bound was too small for any violation. A model that holds may also
+    be sampled beyond the bound.
+    """
     from precede.checker.core.vacuity import qualify_unbreakable_order
     from precede.checker.search.self_hint import hinting_at_self_messages, suggest_self_messages
     from .paper_notes import add_paper_notes
@@ -172,9 +177,9 @@ def _run_search(
     on_progress: OnProgress,
     progress: ProgressLine | None,
 ) -> CheckOutcome:
-    """Run an exhaustive search. If the options leave the choice, a long one pauses for directed runs.
+    """Call the exhaustive `search`. If the options allow it, pause a long search for directed runs.
 
-    A slow one says if it repeats every call of the model.
+    If the check is slow and repeats every call of the model to test its determinism, log the reason on `progress`.
     """
     from precede.checker.search.early_sampling import Sampler
 

@@ -128,6 +128,7 @@ def run(arguments: Sequence[str] | None = None) -> int:
 
 
 def _run_command(arguments: Sequence[str] | None) -> int:
+    """Run a command and return its exit code. Turn each kind of exception into a message and an exit code."""
     try:
         with limit_model_calls(), job_scope():
             code = cli.main(arguments, prog_name="precede", standalone_mode=False)
@@ -215,7 +216,10 @@ def _fail(message: str, code: int) -> int:
 
 
 def _suggest_synonym(error: click.UsageError) -> click.UsageError:
-    """Let an unknown option suggest the one that means the same, where Click would take one that looks similar."""
+    """Return the error for an unknown option with a hint at its synonym, such as --sends for --messages.
+
+    Click's own hint goes only by spelling. Any other error is returned unchanged.
+    """
     if isinstance(error, click.NoSuchOption) and error.ctx:
         flags = [flag for parameter in error.ctx.command.params for flag in parameter.opts]
         if error.option_name in PROPERTY_GUESSES and "--property" in flags:
