@@ -82,6 +82,8 @@ class OutcomeWithSamples(CheckOutcome):
             if passed[-1].processes > self.problem.bounds.processes:
                 sizes += f" or {passed[-1].processes} processes"
             yield Text(f"also sampled {runs} with up to {sizes}: none fails")
+        elif self.options.strict and not self.samples:
+            yield Text("no run beyond the bound was sampled")
         for sample in self.samples:
             if sample.stopped:
                 reason = CONTROL_CHARACTERS.sub("\ufffd", sample.stopped)

@@ -18,7 +18,7 @@ from precede.checker.support.errors import ModelError, PrecedeError, PropertyErr
 from precede.models import Model
 from .directed.call_cache import CachedCalls
 from .directed.search import GuidedSearch
-from .directed.shrinking import Shrinker
+from .directed.shrinking import Shrinker, measure_run
 from .explicit.searches.search import record_early_stop
 from .failures import FailingRun, Failure
 
@@ -151,6 +151,11 @@ def _shrink_shortest(
     for item in problem.properties:
         if found := search.statistics.found.get(property_name(item)):
             shrinker = Shrinker(loaded, item, watch.is_interrupted, on_text, _fix_processes(search.calls))
-            shrunk.append((shrinker.shrink(shrinker.replay(search.bounds, found.schedule)), item))
+            whole = shrinker.replay(search.bounds, found.schedule)
+            size = measure_run(run := shrinker.shrink(whole))
+            # With all processes, so few sends are known to be right. This run fails only for lack of a process.
+            if size.processes < problem.bounds.processes and size.sends <= problem.bounds.sends:
+                run = replace(shrinker, fixed_calls=search.calls).shrink(whole)
+            shrunk.append((run, item))
     run, item = min(shrunk, key=lambda pair: len(pair[0].schedule))
     return record_found_run(loaded, run, item, BEYOND_SOURCE)

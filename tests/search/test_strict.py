@@ -106,6 +106,11 @@ def test_the_advice_to_declare_a_limit_works(base, name, limit):
     assert check(f"right.py:{base}", **{name: limit}).trace is None
 
 
+def test_strict_says_so_if_the_class_rules_out_all_samples():
+    result = check(write_subclass("Slots", "processes, sends = 3, 2"), sends=2, strict=True)
+    assert result.holds and "no run beyond the bound was sampled" in result
+
+
 def test_a_property_for_four_sends_is_told_the_flag(capsys):
     assert cli.run(["check", "right.py:Held", "--property", "right.py:small_buffer", "--workers", "1"]) == 0
     assert "or give --sends 4" in " ".join(capsys.readouterr().out.split())

@@ -20,7 +20,7 @@ from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import SEND_PROGRESS
 from precede.checker.core.result import FaultEvent, Schedule, SendEvent
 from precede.checker.core.semantics import Run
-from precede.checker.support.errors import ConfigurationError, ModelError, PrecedeError
+from precede.checker.support.errors import ConfigurationError, ModelError, PrecedeError, PropertyError
 from .call_cache import CachedCalls
 from .intents import Script, ViolatingRun, build_script, replay_script
 from .quick_run import QuickRun, allows_quick_runs
@@ -72,7 +72,7 @@ class Shrinker:
             for reduction in REDUCTIONS:
                 current = self._apply_reduction(current, reduction)
         bounds, script = renumber_processes(current.bounds, current.script)
-        renumbered = self._replay_script(bounds, script, lasso=current.loop is not None)
+        renumbered = self._replay_candidate(bounds, script, lasso=current.loop is not None)
         if renumbered is not None and measure_run(renumbered) <= measure_run(current):
             current = renumbered
         return self._tighten(current)
@@ -100,8 +100,14 @@ class Shrinker:
         self.tried += 1
         processes, sends, steps, *_ = measure_run(current)
         self.on_text(f"{self.tried:,} smaller runs tried: {processes} processes, {sends} sends, {steps} steps are left")
-        run = self._replay_script(bounds, script, lasso=current.loop is not None)
+        run = self._replay_candidate(bounds, script, lasso=current.loop is not None)
         return run if run is not None and measure_run(run) < measure_run(current) else None
+
+    def _replay_candidate(self, bounds: Bounds, script: Script, lasso: bool) -> ViolatingRun | None:
+        try:
+            return self._replay_script(bounds, script, lasso)
+        except PropertyError:  # the property may name a process that the candidate lacks
+            return None
 
     def _replay_script(self, bounds: Bounds, script: Script, lasso: bool) -> ViolatingRun | None:
         try:
