@@ -8,6 +8,7 @@ and its entries name two destinations, the paper's nd_1.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from functools import lru_cache
 from typing import Any
 
 from precede.checker.core.causal_past import MessageId, Past, Sent, required_on_copy
@@ -97,19 +98,28 @@ def required_on_packet(packet: Packet, past: Past) -> frozenset[Fact]:
 def find_sent(event: Any, past: Past) -> Sent | None:
     """Find in `past` the message that `event` sends or receives; None if it is not there."""
     message = event.message if isinstance(event, Packet) else event
-    return next((s for s in past.sent if s.shown == message), None)
+    return _find_message(message, past) if isinstance(message, Message) else None
+
+
+@lru_cache(maxsize=1)  # several lemmas ask about the same step in turn
+def _find_message(message: Message, past: Past) -> Sent | None:
+    return next((s for s in past.sent if s.message.sender == message.sender and s.shown == message), None)
 
 
 def known_before_event(process: int, event: Any, past: Past) -> frozenset[MessageId]:
     """Return the messages in the process's causal past before the event, given `past`, its past after the event."""
+    return _list_known(process, find_sent(event, past), isinstance(event, Packet), past)
+
+
+@lru_cache(maxsize=1)
+def _list_known(process: int, current: Sent | None, is_receipt: bool, past: Past) -> frozenset[MessageId]:
     # The earlier past consists of the messages that the process had sent or delivered, and their pasts. The event's own
     # message counts only if the process sent it to itself and now receives it.
-    current = find_sent(event, past)
     known: set[MessageId] = set()
     for s in past.sent:
         is_sent_here = s.message.sender == process
         if s == current:
-            was_known = is_sent_here and isinstance(event, Packet)
+            was_known = is_sent_here and is_receipt
         else:
             was_known = is_sent_here or (s.id, process) in past.delivered
         if was_known:
