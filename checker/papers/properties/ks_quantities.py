@@ -118,10 +118,8 @@ def _list_known(process: int, current: Sent | None, is_receipt: bool, past: Past
     known: set[MessageId] = set()
     for s in past.sent:
         is_sent_here = s.message.sender == process
-        if s == current:
-            was_known = is_sent_here and is_receipt
-        else:
-            was_known = is_sent_here or (s.id, process) in past.delivered
+        is_delivered_here = (s.id, process) in past.delivered
+        was_known = (is_sent_here and is_receipt) if s == current else (is_sent_here or is_delivered_here)
         if was_known:
             known.update(each.id for each in s.past.sent | {s})
     return frozenset(known)
