@@ -6,6 +6,8 @@ from pathlib import Path
 import pytest
 
 import precede
+from precede.checker.core.loading.digest import MODELS_FOLDER
+from precede.checker.core.tla_specs import read_module
 from precede.checker.tlc.common.values import parse_state
 from precede.checker.tlc.cross_check import job
 from precede.checker.tlc.cross_check.dict_forms import DictForms
@@ -68,6 +70,27 @@ def test_a_users_module_may_have_functions_for_dicts(increment, expected, tmp_pa
     spec.write_text((CASES / "Tally.tla").read_text().replace("@ + 1", f"@ + {increment}"))
     result = precede.tlc(CASES / "tally.py", spec=spec, sends=2)
     assert result.agree == (increment == 1) and expected in " ".join(str(result).split())
+
+
+@needs_java
+@pytest.mark.external
+@pytest.mark.sample(1)
+@pytest.mark.parametrize(
+    ("name", "old", "new", "expected"),
+    [
+        ("KS", "", "", "484 in both, 0 only"),
+        ("Jang", "", "", "484 in both, 0 only"),
+        ("GK", "", "", " in both, 0 only"),
+        ("Jang", "CI = self.pruned(CI, before)  # R9", "pass", "disagree at step 3,"),
+    ],
+    ids=["ks", "jang", "gk", "changed"],
+)
+def test_a_copy_of_a_model_is_compared_with_a_copy_of_its_module(name, old, new, expected, tmp_path):
+    model, spec = tmp_path / "mine.py", tmp_path / "Mine.tla"
+    model.write_text((MODELS_FOLDER / f"{name.lower()}.py").read_text("utf-8").replace(old, new, 1), "utf-8")
+    spec.write_text(read_module(name).replace(f"MODULE {name}", "MODULE Mine"), "utf-8")
+    result = precede.tlc(f"{model}:{name}", spec=spec, sends=2)
+    assert result.agree == (old == new) and expected in " ".join(str(result).split()), result
 
 
 @pytest.mark.parametrize(

@@ -8,18 +8,19 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
 from precede.checker.core import tla_specs
+from precede.checker.core.claims import find_original
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.tla_specs import GENERATED_MARKER, variable_name
-from precede.checker.support.errors import SpecificationError
+from precede.checker.support.errors import SpecificationError, UsageError
 from precede.checker.support.files import read_bytes
-from ..common.values import Value
+from ..common.values import Function, Value, function
 from . import mapping
 from .dict_forms import DictForms
 from .mapping import FRAMEWORK_VARIABLES
@@ -30,6 +31,8 @@ COARSER_MARKER = "The order of a dict, and whether two lists are one object, are
 """Marks a generated module that may have fewer states than the Python model."""
 ORDERED_MARKER = "A dict is the sequence of its pairs. Whether two lists are one object is not represented."
 """The same for a module that keeps the order of dicts."""
+SHAPE_ERRORS = (AttributeError, TypeError, ValueError)
+"""A built-in mapping raises these for a value whose structure a variant has changed."""
 MAX_MODULE_BYTES = 2**22
 MAX_FILE_STEM = 200  # a file system refuses even to look for a much longer name
 MODULE_HEADER = re.compile(r"^-{4,}\s*MODULE\s+(\w+)\s*-{4,}", re.MULTILINE | re.ASCII)
@@ -87,9 +90,9 @@ def use_specification(
             convert = partial(map_model_value, keeps_dict_order=ORDERED_MARKER in modules[root])
             STATE_MAPPINGS[model] = _map_by_name(variables, convert, splits_state=variables != {"state"})
         elif not keeps_built_in_mapping:
-            STATE_MAPPINGS[model] = replace(
-                _map_by_name(variables, map_value, splits_state=True), dict_forms=dict_forms
-            )
+            by_name = replace(_map_by_name(variables, map_value, splits_state=True), dict_forms=dict_forms)
+            original = None if GENERATED_MARKER in modules[root] else _find_original_mapping(loaded)
+            STATE_MAPPINGS[model] = _combine(original, by_name, variables) if original else by_name
         yield
 
 
@@ -132,9 +135,44 @@ def _map_by_name(variables: set[str], convert: Callable[[Any], Value], *, splits
     return StateMapping(map_variables, control=map_control, signal=map_control, unmatched=select_unmatched)
 
 
+def _find_original_mapping(loaded: LoadedModel) -> StateMapping | None:
+    """Return the mapping of a built-in model, if the user's model and the active module both derive from that model's.
+
+    A copy of a bundled module is known by its constants for the readings, such as KS_2.
+    """
+    if not tla_specs.readings_to_constants(loaded.name, loaded.readings):
+        return None
+    try:
+        return STATE_MAPPINGS.get(find_original(loaded.model))
+    except UsageError:
+        return None
+
+
+def _combine(original: StateMapping, by_name: StateMapping, variables: set[str]) -> StateMapping:
+    """Map the fields of a built-in model as its module has them, and the fields that a variant has added by name."""
+
+    def map_variables(state: Any) -> TlaState:
+        mapped = by_name.variables(state)
+        with suppress(*SHAPE_ERRORS):
+            mapped |= {name: value for name, value in original.variables(state).items() if name in variables}
+        return mapped
+
+    def map_control(control: Any, processes: int) -> Value:
+        plain = by_name.control(control, processes)
+        try:
+            mapped = original.control(control, processes)
+        except SHAPE_ERRORS:
+            return plain
+        if isinstance(plain, Function) and isinstance(mapped, Function):
+            return function((dict(plain.pairs) | dict(mapped.pairs)).items())
+        return mapped
+
+    return replace(by_name, variables=map_variables, control=map_control, actions=original.actions)
+
+
 def _clear_caches() -> None:
     """Empty the caches that are keyed by the name of a model or of a module."""
     for module in (tla_specs, mapping):
-        for function in vars(module).values():
-            if hasattr(function, "cache_clear"):
-                function.cache_clear()
+        for member in vars(module).values():
+            if hasattr(member, "cache_clear"):
+                member.cache_clear()
