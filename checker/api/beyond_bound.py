@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
+from precede.checker.core.claims import PAPER, list_exemptions
 from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import LimitMonitor, Limits
@@ -54,9 +55,16 @@ class OutcomeWithSamples(CheckOutcome):
         if not problem.calls.has_facts():  # then no single run decides Minimality
             problem = replace(problem, properties=tuple(item for item in problem.properties if item != MINIMALITY.name))
         larger = list_larger_bounds(problem, options.processes is not None) if problem.properties else []
+        if PAPER in options.properties:
+            larger = list(filter(self._keeps_promises, larger))
         watch = LimitMonitor(Limits(seconds=options.time_limit, spent=self.result.seconds), None)
         with limit_model_calls(options.answer_limit), self.progress or nullcontext(), watch:
             return sample_beyond(problem, larger, watch, text_callback(self.progress))
+
+    def _keeps_promises(self, larger: LargerBound) -> bool:
+        """Return whether the model's paper promises as much for this many processes. A threshold may be too small."""
+        model, bounds = self.problem.calls.model, self.problem.bounds
+        return list_exemptions(model, replace(bounds, processes=larger.processes)) == list_exemptions(model, bounds)
 
     @property
     def failed_sample(self) -> Sample | None:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from precede.checker.core.claims import PAPER, list_promises
+from precede.checker.core.claims import PAPER, find_original, list_exemptions, list_promises
 from precede.checker.core.problem import DEFAULT_PROCESSES, DEFAULT_SENDS, Problem
 from precede.checker.core.result import Result
 from precede.checker.support.shell import format_command
@@ -28,8 +28,18 @@ def add_paper_notes(options: CheckOptions, problem: Problem, result: Result) -> 
             properties.append(
                 replace(checked, note=f"the paper says: {promises[checked.name]}") if is_broken else checked
             )
-        result = replace(result, properties=tuple(properties))
+        result = replace(result, properties=tuple(properties), notes=(*result.notes, *_list_gaps(options, problem)))
     return replace(result, notes=(*result.notes, *_suggest_threshold(options, problem, result)))
+
+
+def _list_gaps(options: CheckOptions, problem: Problem) -> Iterator[str]:
+    """Yield a note for each part of a paper that `--property paper` has not checked."""
+    model = problem.calls.model
+    if not list_promises(model):
+        yield f"--property {PAPER} adds no lemma and no bound: precede has none for {find_original(model)}"
+    for id, assumption in list_exemptions(model, problem.bounds).items():
+        if id not in options.properties:
+            yield f"{id} was not checked, since it assumes {assumption}"
 
 
 def _suggest_threshold(options: CheckOptions, problem: Problem, result: Result) -> Iterator[str]:

@@ -12,6 +12,7 @@ from importlib import import_module
 from precede.checker.support.errors import UsageError
 from precede.models import Model
 from precede.models.catalog import CATALOG
+from .bounds import Bounds
 
 CLAIMS_PACKAGE = "precede.checker.papers.properties"
 """Defines the claims. It builds on this package, and is loaded by name when a claim is first looked up."""
@@ -76,6 +77,12 @@ def list_promises(model: Model) -> dict[str, str]:
     """Return the ids of the true claims of a model's paper, each with the paper's statement. Raises UsageError."""
     promises: dict[str, str] = import_module(PROMISES_MODULE).list_promises(find_original(model), model)
     return promises
+
+
+def list_exemptions(model: Model, bounds: Bounds) -> dict[str, str]:
+    """Return those of `list_promises` that do not apply in these bounds, each with what it assumes."""
+    exemptions: dict[str, str] = import_module(PROMISES_MODULE).list_exemptions(find_original(model), model, bounds)
+    return exemptions
 
 
 def refuse_paper(properties: Sequence[object], reason: str) -> None:

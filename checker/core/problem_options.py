@@ -172,11 +172,12 @@ def build_problem(
 
 def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) -> Problem:
     """Build the problem, with the readings and settings `defaults` that precede adds to those of the user."""
+    from .claims import PAPER, list_exemptions
     from .external import MAELSTROM_PROPERTIES, MAELSTROM_SENDS, ExternalProgram
     from .loading import load_model
     from .model_calls import ModelCalls
     from .model_hooks import require_clear_hooks
-    from .properties import select_properties
+    from .properties import property_name, select_properties
 
     if options.partial_sends and not options.crashes:
         raise UsageError("--partial-sends lets a crash cut a multicast short: add --crash 1")
@@ -203,6 +204,9 @@ def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) 
         from .scenario import scripted_bounds
 
         bounds = scripted_bounds(scenario, bounds)
+    if PAPER in options.properties:
+        exempt = [id for id in list_exemptions(loaded.model, bounds) if id not in options.properties]
+        properties = tuple(item for item in properties if property_name(item) not in exempt)
     require_clear_hooks(loaded.model, bounds)
     return Problem(ModelCalls(loaded, bounds), bounds, properties, scenario)
 

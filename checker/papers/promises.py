@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from itertools import pairwise
 
+from precede.checker.core.bounds import Bounds
 from precede.models import Model
 from precede.models.catalog import CATALOG
 from .loader import load_registry
@@ -21,6 +22,8 @@ IMPLIED = {
 """The claims that follow from a built-in property, which is much faster to check."""
 ABOUT_THE_TEXT = ("C-GK-P1", "C-GK-D45", "C-GK-DS", "C-GK-FC-pairs", "C-J-R2", "C-J-F3-per-tuple", "C-J-F3-per-sender")
 """Claims about a paper's definitions, its count of bytes, or which of its steps does what. They bind no variant."""
+OWN_STATEMENTS = {"C-SA-SZ-state": "Section 3: a process allows at most K non-zero entries in its matrix"}
+"""For the properties that say more than the statement of their row."""
 
 
 def list_promises(name: str, model: Model) -> dict[str, str]:
@@ -41,8 +44,18 @@ def list_promises(name: str, model: Model) -> dict[str, str]:
                 # One run may also check the properties of other rows, which have their own statements.
                 is_own = id in CLAIMS and f"{id}-".startswith(f"{row.id}-")
                 if is_own and expected.verdict == "holds" and id not in omitted and _applies(evidence, name, readings):
-                    promises[id] = row.statement
+                    promises[id] = OWN_STATEMENTS.get(id, row.statement)
     return promises
+
+
+def list_exemptions(name: str, model: Model, bounds: Bounds) -> dict[str, str]:
+    """Return the promises whose assumptions these bounds or the model's parameters break, each with the assumption."""
+    n = bounds.processes
+    if name == "sa" and 0 < getattr(model, "K", 0) < n - 1:
+        return dict.fromkeys(("C-SA-SZ", "C-SA-SZ-state"), "K >= n - 1")
+    if name == "jang" and bounds.self_addressed != "forbidden":
+        return dict.fromkeys(("C-J-B1-nonempty", "C-J-B1-msg"), "that no process sends to itself")
+    return {}
 
 
 def _applies(evidence: Evidence, name: str, readings: set[str]) -> bool:

@@ -27,6 +27,8 @@ VARIANTS = CASES / "variants.py"
         ("NeverPurges", {"sends": 2}, "C-KS-L7", "Lemma 7: an empty entry of i"),
         ("NoExtras", {"sends": 3, "set": "K=2"}, "C-SA-SZ", "messages have a size of O(K)"),
         ("AlwaysWaits", {"sends": 2}, "C-GK-FC-local", "Section 3.4: the algorithm orders independent messages only"),
+        ("FoldsInSend", {"sends": 2}, "C-GK-FC-local", "Section 3.4"),
+        ("NoExtras", {"sends": 2, "set": "K=2"}, "C-SA-SZ-state", "Section 3: a process allows at most K"),
         ("WaitsForBoth", {"sends": 2}, "C-GK-FC-local", "Section 3.4"),
     ],
 )
@@ -43,6 +45,31 @@ def test_an_unchanged_algorithm_keeps_its_promises_in_long_runs_too(algorithm):
     mine = type("Mine", (algorithm,), {"title": "mine", "source": "my thesis"})
     result = precede.check(mine, property="paper", search="directed", processes=4, sends=10, runs=40)
     assert result.exit_code == 3, result
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("model", "options", "claim"),
+    [
+        ("sa", {"set": "K=1", "sends": 2}, "C-SA-SZ"),
+        ("jang", {"self": "network", "processes": 2, "sends": 3}, "C-J-B1-msg"),
+    ],
+)
+def test_a_promise_outside_its_assumptions_is_checked_only_if_it_is_named(model, options, claim):
+    result = precede.check(model, property="paper", **options)
+    assert result.holds and f"{claim} was not checked, since it assumes" in str(result)
+    assert precede.check(model, property=["paper", claim], **options).exit_code == 12
+
+
+@pytest.mark.slow
+def test_no_run_is_sampled_with_more_processes_than_the_threshold_allows():
+    result = precede.check(f"{VARIANTS}:Highest", property="paper", set="K=2", sends=2, strict=True)
+    assert result.holds and result.json["beyond"]["failure"] is None
+
+
+@pytest.mark.slow
+def test_a_check_says_if_the_registry_has_no_promise_for_the_model():
+    assert "adds no lemma and no bound" in str(precede.check("sa-mixed", property="paper", sends=2))
 
 
 @pytest.mark.slow

@@ -34,7 +34,7 @@ from .gk_events import (
     vector_leq,
     vector_max,
 )
-from .registry import gk_claim
+from .registry import gk_claim, iter_steps
 
 
 @gk_claim("C-GK-P1", "if a send e depends on a send of process j, that is among the first MCV(e)[j] events of j")
@@ -201,4 +201,11 @@ def attached_controls(model: Any, before: GKState, event: Any, past: Past) -> li
     """Return the control information on each copy that the last event of `past` sent; empty if it is no send."""
     if not isinstance(event, Message):
         return []
-    return [packet.control for packet in model.emission(before, event, past.events[-1].depends_on).packets]
+    return [packet.control for packet in sent_copies(model, before, event, past)]
+
+
+def sent_copies(model: Any, before: GKState, message: Message, past: Past) -> list[Packet]:
+    """Return the copies of the send that ends `past`. They come from `send`, since a variant may have changed it."""
+    steps = iter_steps(model.send(before, message))
+    step = next(step for step in steps if step.depends_on == past.events[-1].depends_on)
+    return [packet for packet in step.packets if isinstance(packet, Packet)]

@@ -19,7 +19,7 @@ from typing import Any
 from precede.checker.core.causal_past import MessageId, Past, Sent
 from precede.models import Message, Packet
 from precede.models.gk import GKState
-from .gk import attached_controls, last_event_kind
+from .gk import attached_controls, last_event_kind, sent_copies
 from .gk_events import (
     RST_matrix,
     as_counts,
@@ -90,7 +90,7 @@ def only_local_MC_is_awaited(model: Any, process: int, before: GKState, event: A
         return True
     n, prefix = len(before.DELIV), list_local_prefix(past)
     MC = count_sent_within(known_pasts(process, past), last_clocks(process, past).MCV, n)
-    for packet in model.emission(before, event, past.events[-1].depends_on).packets:
+    for packet in sent_copies(model, before, event, past):
         d, receiver = packet.to, model.start(packet.to, n)
         senders = [sent.message.sender for sent in prefix if d in sent.message.dests]
         allowed = [max(senders.count(k), MC[k - 1][d - 1]) for k in range(1, n + 1)]
