@@ -98,7 +98,7 @@ CASES = {
     "pool": FLAT | {  # a wrong model, whose results come back from other processes
         "common.py": "SLACK = 1",
         "main.py": "from concurrent.futures import ProcessPoolExecutor\ndef job(n): return precede.check('mine.py', sends=n)\n"
-        "with ProcessPoolExecutor(1) as pool: print([one.verdict for one in pool.map(job, (1, 2))])",
+        "if __name__ == '__main__':\n with ProcessPoolExecutor(1) as pool: print([one.verdict for one in pool.map(job, (1, 2))])",
     },
     "threads": {  # a is right and b is wrong
         "a/mine.py": FLAT["mine.py"], "a/common.py": "SLACK = 0", "b/mine.py": FLAT["mine.py"], "b/common.py": "SLACK = 1",
