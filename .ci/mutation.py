@@ -54,7 +54,7 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT))
 
 TARGETS = {
-    "audit": ["order/*", "handlers/ordered_pairs", "sequences/check", "sequences/query"],
+    "audit": ["order/*", "handlers/handler_order", "handlers/ordered_pairs", "sequences/check", "sequences/query"],
     "core": ["semantics/*"],
     "prover": ["trusted/**/*"],
     "runtime": ["core", "epoch", "transition", "link", "process"],
@@ -147,6 +147,8 @@ def read_mutants(table: Path) -> Iterator[Mutant]:
     """Yield the mutants of a TOML file that has pairs of old and new text for files in checker/."""
     for name, edits in tomllib.loads(table.read_text("utf-8")).items():
         file = ROOT / "checker" / name
+        if not any(file in list_files(folder) for folder in TARGETS):
+            sys.exit(f"{table}: {name} is not among the TARGETS")
         source = file.read_text("utf-8")
         statements = map_statements(source)
         for old, new in edits:

@@ -94,6 +94,7 @@ def test_total_order_sees_no_order_within_a_set():
     assert check(Pairs(), **options).verdict == "holds" and check(Pairs(as_set=0), **options).verdict == "violated"
 
 
+@pytest.mark.every_change
 def test_needless_delay_of_batched_messages_is_not_said_to_hold():
     assert check(Batches(), processes=2, sends=2, property="NoNeedlessDelay").verdict == "incomplete"
 

@@ -1,14 +1,18 @@
 """Decisions of the trusted base that few models reach, and whose wrong answer could give a false proof."""
 
+import pytest
+
 from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.smt.solver import is_valid
 from precede.checker.prover.trusted.symexec import values as sym
 from precede.checker.prover.trusted.symexec.encoding.shape_inference import infer_shape
 from precede.checker.prover.trusted.symexec.errors import Unsupported
+from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
 from precede.checker.prover.trusted.symexec.syntax.assignments import _Update
 from precede.checker.prover.trusted.symexec.translation.prompt_protocol import translate_prompt
 from precede.checker.prover.trusted.theories.ghost_counters.token import find_token
-from tests.common.fixtures.witness_models import CopiesToken, SetsInReceive
+from precede.models import Step
+from tests.common.fixtures.witness_models import CopiesToken, Node, Once, SetsInReceive
 
 
 def test_an_augmented_assignment_is_not_skipped_if_its_target_cannot_be_read():
@@ -34,3 +38,22 @@ def test_only_the_signal_with_the_token_may_give_a_process_the_token():
     signal, receive = protocol.handler("signal", 0), protocol.handler("receive")
     assert is_valid(token.is_conserved(signal, *signal.moves))
     assert not is_valid(token.is_conserved(receive, *receive.moves))
+
+
+class WatchesBuffer(Once):
+    direct = False
+
+    def receive(self, state, packet):
+        held, delivered = {*state.held, packet.message}, []
+        alias = held
+        while ready := [m for m in held if m.number > 0]:
+            for m in ready:
+                if m in alias:
+                    delivered.append(m)
+            held -= set(ready)
+        return Step(Node(0, frozenset(held)), (), delivered)
+
+
+def test_a_removal_is_not_moved_into_the_loop_if_another_name_would_see_it():
+    with pytest.raises(Unsupported, match="a set has two names"):
+        translate_with_loops(WatchesBuffer(), "broadcast")

@@ -28,7 +28,7 @@ from precede.checker.prover.trusted.symexec.translation.prompt_protocol import t
 from precede.checker.prover.trusted.symexec.translation.protocol import translate_protocol
 from precede.checker.prover.trusted.theories.base.conditions import DirectConditions
 from precede.checker.prover.trusted.theories.ghost_counters.conditions import GhostConditions
-from precede.checker.prover.trusted.theories.network.conditions import NetworkConditions
+from precede.checker.prover.trusted.theories.network.conditions import DeltaConditions, NetworkConditions
 from precede.checker.prover.trusted.theories.order_free import OrderFreeConditions
 from precede.checker.prover.trusted.theories.self_messages import SelfNetworkConditions
 from precede.checker.prover.trusted.theories.weak_order.conditions import FifoBy, Plan, WaitRule, WeakConditions
@@ -87,6 +87,7 @@ WITNESSES = {
     "base/conditions": {
         "WAITS_LONG_ENOUGH": [
             base(models.Unordered, ORDER, **QUEUE),
+            base(models.IsOvertaken, ORDER, given.PASTS_OF_FIRST, channel="fifo"),
             base(models.AcceptsGap, FIFO, given.COUNTS_PAST),
         ],
         "WAITS_NO_LONGER": [
@@ -185,6 +186,9 @@ WITNESSES = {
     "network/safety_conditions": {
         "WAITS_LONG_ENOUGH": [
             network(models.AcceptsGap, ORDER, COUNTED + given.ALL_TRANSMITTED + given.NONE_HELD),
+            network(
+                models.IsOvertaken, ORDER, given.ONE_SENDER + given.ALL_TRANSMITTED + given.NONE_HELD, channel="fifo"
+            ),
             network(models.Unordered, ORDER, **QUEUE),
         ],
         "formula, text": [network(model, ORDER, ONE_MESSAGE, "raises") for model in RAISERS],
@@ -344,3 +348,28 @@ def test_only_this_kind_of_obligation_prevents_a_false_proof(module, fragment, w
 
 def test_every_kind_of_obligation_has_a_witness():
     assert {find_kind(*row.values[:2]) for row in ROWS} == set(list_kinds())
+
+
+UNCOVERED = {
+    "partial sends of a direct model": base(models.Once, DELIVERY, **CUT),
+    "crashes with ghost counters": ghost(models.Once, DELIVERY, **CUT),
+    "FIFO order without a plan for it": weak(models.Unordered, FIFO),
+    "semantic order in the base theory": base(models.IgnoresDependency, ORDER),
+    "a rendezvous of a direct model": base(models.Once, ORDER, channel="rendezvous"),
+    "a rendezvous with a weak order": weak(models.Once, DELIVERY, channel="rendezvous"),
+    "a rendezvous with ghost counters": ghost(models.Once, ORDER, channel="rendezvous"),
+    "relays with ghost counters": ghost(models.RelayRefuses, ORDER, translate=translate_protocol),
+    "buffers without an order": order_free(models.Buffers, given.VALUE_IS_ZERO),
+    "differences on unordered channels": Witness(DeltaConditions, models.Once, ORDER, translate=translate_protocol),
+    "own copies in the usual theory": network(models.Once, ORDER, self_addressed="network"),
+    "own copies and crashes": with_self(models.Once, ORDER, crashes=1),
+    "own copies and signals": with_self(models.SetsOnSignal, ORDER),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("case", UNCOVERED)
+def test_a_theory_proves_nothing_of_runs_that_its_axioms_do_not_describe(case):
+    witness = UNCOVERED[case]
+    theory = witness.build_theory(problem := witness.build_problem())
+    assert not theory.covers(problem) or theory.goals_of(witness.name, problem.bounds) is None

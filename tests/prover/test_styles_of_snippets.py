@@ -208,6 +208,7 @@ REFUSED = {
     ARRAYS + "m = a > 2\nm += b\nreturn m.tolist()": "that is not of numbers",
     ARRAYS + "A[1:, 0] = 9\nreturn A.tolist()": "some rows of a matrix",
     "return [0, *V] == list(W)": "compared",
+    "L = [0]\nfor d in D:\n x = [2]\n if d > 1: return L, [1]\nreturn L, L": "depends on the order of the loop",
     "return np.zeros(n)": "type float",
     "return np.zeros(n, dtype=np.uint8)": "type uint8",
     ARRAYS + "c = A[:, 0]\nA[0, 0] = 9\nreturn c.tolist()": "another name may refer to it",
