@@ -65,7 +65,6 @@ def test_keys_agree_with_the_oracle(tmp_path, write):
 
 
 @pytest.mark.fuzz
-@pytest.mark.every_change
 def test_lines_with_all_oddities(tmp_path):
     seeds, refused = choose_seeds(30), 0
     for seed in seeds:
