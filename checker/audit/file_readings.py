@@ -1,13 +1,15 @@
 """Audit sends and deliveries under each plausible reading of their files (see `readings`). The files are parsed once.
 
 - Files that share a process, and repeat no send's id, may be one log. If a message goes from one of them to another,
-  and they follow each other in time, they are one. Otherwise they are audited both apart and together.
+  and they follow each other in time or lie in the folders of one table, they are one. Otherwise they are audited both
+  apart and together.
 - A table is sorted by its times. If the rows of a part contradict these, it is also audited by its lines.
 """
 
 from __future__ import annotations
 
 import json
+import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -22,11 +24,12 @@ from precede.checker.support.verdicts import Verdict
 from .distributed.datasets import Streams, set_columns
 from .execution_audit import AuditOptions, AuditOutcome
 from .file_relations import FileRelations, Query, follow_lines
+from .readers.folders import find_table
 from .readers.read_stats import LogSurvey
-from .readers.rotation import has_only_time_of_day, name_series, order_logs
+from .readers.rotation import has_only_time_of_day, is_shells_order, name_series, order_logs
 from .readers.row_order import has_own_order
 from .readers.sources import Log
-from .readings import ONE_LOG, Choice, ask_lines_or_times, ask_one_or_several
+from .readings import ONE_LOG, Choice, ask_for_order, ask_lines_or_times, ask_one_or_several
 from .totals import Totals
 
 MAX_OVERLAP = 0.05
@@ -102,10 +105,17 @@ class FileReadings:
         self._unordered = self._main  # with the files as `relations` numbers them
         if self._groups and relations.has_crossing and not relations.repeats:
             [group] = self._groups
-            if group.shares_process and group.is_successive:
+            is_table = _is_table(group)
+            if is_table and not group.is_successive:
+                self._is_sorted_on_a_guess = order is None
+                if order in (None, "time"):
+                    self._main = self._main.with_rules(order="time", has_row_order=False)
+                else:
+                    self._main = self._merge(self._main, relations)
+            if is_table or (group.shares_process and group.is_successive):
                 self._main, self._groups = self._join(self._main, [group]), []
                 survey.joined = dict(self._main.joined)
-                survey.options.notes.append(f"{group.name}: they share processes, and messages go from one to another")
+                survey.options.notes.append(f"{group.name}: joined, since messages go from one to another")
 
     def audit(self, done: set[str]) -> RowBatches:
         """Audit the executions not in `done`, under the likeliest reading."""
@@ -123,7 +133,21 @@ class FileReadings:
         if verdict == Verdict.INCOMPLETE:
             is_futile = relations.repeats or (self._survey.list_incomplete_reasons() and not relations.has_crossing)
             return self._ask(self._groups[0], "each was checked alone") if self._groups and not is_futile else None
+        if self._rests_on_alphabet(relations):
+            return ask_for_order(self._survey.logs)
         return self._compare_with_joined(result, relations)
+
+    def _rests_on_alphabet(self, relations: FileRelations) -> bool:
+        """Return whether only the words in the names of its files order a process, in a run that the rows name."""
+        logs, extents = self._survey.logs, relations.extents
+        is_untimed = (extents["run"].to_numpy() < 0) & np.isnan(extents["earliest"].to_numpy())
+        if self._order or not is_untimed.any() or not is_shells_order(logs):
+            return False
+        words = {log.number: re.sub(r"\d", "", name_series(log)) for log in logs if not has_own_order(log)}
+        words_of = defaultdict(set)
+        for extent in extents.filter(is_untimed).to_pylist():
+            words_of[extent["process"]].add(words.get(extent["file"]))
+        return any(len(found) > 1 for found in words_of.values())
 
     def _compare_with_joined(self, result: AuditOutcome, relations: FileRelations) -> Choice | None:
         verdict = result.verdict
@@ -244,6 +268,13 @@ class FileReadings:
         ordered = order_logs([replace(log, number=index) for index, log in enumerate(logs)], reading, self._order)
         by_path = {log.path: log for log in logs}
         return [replace(by_path[log.path], is_unordered=log.is_unordered) for log in ordered]
+
+
+def _is_table(group: _Group) -> bool:
+    """Return whether only folders `name=value` divide these files of rows, and something orders each process."""
+    is_ordered = group.has_dates or group.is_successive
+    are_rows = all(log.shares_layout for log in group.logs)
+    return is_ordered and are_rows and len({find_table(log.path).table for log in group.logs}) == 1
 
 
 def _leaves_nothing_open(result: AuditOutcome) -> bool:

@@ -44,6 +44,16 @@ def ask_one_or_several(finding: str, **joining: Any) -> Choice:
     )
 
 
+def ask_for_order(logs: Sequence[Log]) -> Choice:
+    """Return the choice for files whose rows name one run, but have no times."""
+    named = {"order": "lines", "logs": tuple(str(log.place) for log in logs)}
+    return Choice(
+        "a process has events in several files, and no times order them; if the files follow each other, name them "
+        "from the oldest to the newest, with --order lines",
+        {"you name the files from the oldest to the newest": named},
+    )
+
+
 def ask_lines_or_times(logs: Sequence[Log]) -> Choice:
     """Return the choice for a table in which the rows of a part contradict their times."""
     lines = "lines" if all(log.inside for log in logs) else "merge"  # "lines" would take named files as they come

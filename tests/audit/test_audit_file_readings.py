@@ -171,6 +171,42 @@ def test_folders_that_stand_for_a_lost_column(tmp_path, order):
     assert codes(tmp_path, order=order, **OFFSET) == [3, 12, 0]
 
 
+@pytest.mark.parametrize("order", [None, "time"])
+@pytest.mark.parametrize("pattern", ["zone={op}/rows.csv", "dt={day}/zone={op}/rows.csv"])
+def test_messages_between_its_folders_make_a_table(tmp_path, pattern, order):
+    for fault, expected in (None, 0), (2, 12):
+        assert codes(save(tmp_path, cut(clinic(fault), pattern)), order=order) == [expected]
+
+
+def test_such_a_table_is_not_sorted_against_its_lines(tmp_path):
+    assert codes(save(tmp_path, cut(swap(clinic(), 3, 4), "zone={op}/rows.csv"))) == [3, 0, 12]
+
+
+def test_a_date_may_take_several_folders(tmp_path):
+    rows = [row | {"writer": n % 3} for n, row in enumerate(meter(2, records=12))]
+    save(tmp_path, cut(rows, "year=2026/month=5/day={day[8]}{day[9]}/w{writer}.csv"), without=["writer"])
+    assert codes(tmp_path, **OFFSET) == [12]
+
+
+@pytest.mark.parametrize(("fault", "expected"), [(None, 0), (2, 12)])
+def test_a_shared_folder_makes_no_single_process_or_run(tmp_path, fault, expected):
+    save(tmp_path / "one", cut(clinic(fault), "host=web/{service}.log"), without=["service"])
+    save(tmp_path / "two", {"rate=1/run=1/app.log": clinic(), "rate=2/run=1/app.log": clinic(fault)})
+    assert codes(tmp_path / "one") == codes(tmp_path / "two") == [expected]
+
+
+def test_the_alphabet_does_not_order_the_files_of_a_named_run(tmp_path):
+    rows = [row | {"run": "r1"} for row in clinic(2)]
+    assert precede.audit(save(tmp_path / "topics", cut(rows, "{topic}.csv"), without=["time"])).exit_code == 3
+    assert codes(save(tmp_path / "halves", {"early.csv": rows[:9], "late.csv": rows[9:]}, ["time"])) == [3, 12]
+
+
+def test_files_that_overlap_in_time_are_not_advised_to_follow_each_other(tmp_path):
+    save(tmp_path, {f"{name}.csv": meter()[n::3] for n, name in enumerate("abc")})
+    assert precede.audit(tmp_path, **OFFSET).as_json()["alternative"] is None
+    assert codes(tmp_path, **OFFSET) == [3, 0, 0]
+
+
 # Lines or times
 
 DAYS = "day={day}/part-00000.parquet"
@@ -240,6 +276,11 @@ def test_an_archive_must_be_unpacked(tmp_path, format):
         precede.audit(archive)
 
 
+def test_logs_in_a_folder_that_only_spark_would_hide(tmp_path):
+    save(tmp_path, {"_old/app.log": clinic(0)[:10], "app.log": clinic(0)[10:]})
+    assert codes(tmp_path) + codes([tmp_path, tmp_path / "_old"]) == [3, 12]
+
+
 # Day or month first
 
 
@@ -280,11 +321,17 @@ def test_dates_that_fit_both_orders_do_not_sort_the_files(tmp_path):
         precede.audit(tmp_path, order="time", **OFFSET)
 
 
+def test_dates_that_fit_both_orders_still_contradict_the_lines(tmp_path):
+    rows = respell(meter(0)[:6], "03/10/2026 %H:%M") + respell(meter()[6:12], "04/02/2026 %H:%M")
+    assert codes(save(tmp_path, {"export.csv": sorted(rows, key=lambda row: row["offset"])}), **OFFSET) == [3]
+
+
 @pytest.mark.external
 @pytest.mark.parametrize(
     ("files", "options", "expected"),
     [
         (cut(clinic(2), "{topic}.csv"), {}, 3),
+        (cut(clinic(2), "zone={op}/rows.csv"), {}, 12),
         ({"app.log.1": clinic(1)[:9], "app.log": clinic(1)[9:]}, {}, 12),
         (cut(swap(clinic(), 3, 4), "day={day}/part-00000.json"), {}, 3),
         (cut(swap(meter(), 0, 2), DAYS), OFFSET, 3),

@@ -44,7 +44,8 @@ def settle_date_order(logs: Sequence[Log], reading: ReadOptions, order: str | No
             notations[date["mark"]].append(log)
     settled = list(logs)
     for group in notations.values():
-        date_order = _choose_order(group, reading)
+        # The times of a lone file sort nothing, and only confirm its lines. A guess does that better than no times.
+        date_order = _choose_order(group, reading, may_guess=len(logs) == 1 and order in (None, "lines"))
         if date_order is None:
             message = f"{reading.name(group[0].path)}: {UNDECIDED}"
             if order != "lines" and (order or group[0].table):
@@ -68,7 +69,7 @@ def _change_layout(log: Log, **changes: Any) -> Log:
     return replace(log, form=replace(log.form, layout=replace(log.form.layout, **changes)))
 
 
-def _choose_order(logs: Sequence[Log], reading: ReadOptions) -> str | None:
+def _choose_order(logs: Sequence[Log], reading: ReadOptions, may_guess: bool) -> str | None:
     """Return the one of `DATE_ORDERS` that fits better; None if both fit, and sort the times differently."""
     times: dict[str, list[list[float | None]]] = {order: [] for order in DATE_ORDERS}
     for texts in _read_time_texts(logs, reading):
@@ -79,7 +80,8 @@ def _choose_order(logs: Sequence[Log], reading: ReadOptions) -> str | None:
     misfits = {order: measure_misfit(files) for order, files in times.items()}
     evidence = {misfit._replace(span=0) for misfit in misfits.values()}
     joined = ([time or 0 for file in files for time in file] for files in times.values())
-    if len(evidence) == 1 and len({np.argsort(every, kind="stable").tobytes() for every in joined}) > 1:
+    is_ambiguous = len(evidence) == 1 and len({np.argsort(every, kind="stable").tobytes() for every in joined}) > 1
+    if is_ambiguous and not may_guess:
         return None
     return min(DATE_ORDERS, key=misfits.__getitem__)
 

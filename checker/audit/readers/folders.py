@@ -101,7 +101,7 @@ def _drop_hidden(below: Mapping[LogPath, Sequence[str]], tables: set[str], readi
     # A stream of Spark may keep its checkpoint, a folder of any name, inside the table that it writes.
     checkpoints = {path.parent for path in paths.values() if path.name == "metadata"}
     checkpoints &= {path.parent.parent for path in paths.values() if path.parent.name == "offsets"}
-    files, hidden = [], []
+    files, hidden = [], {}
     for file, names in below.items():
         causes = [*filter(is_hidden, names[:-1]), *(name for name in names if name.endswith(UNFINISHED_SUFFIX))]
         causes += [folder.name for folder in checkpoints if paths[file].is_relative_to(folder)]
@@ -110,11 +110,16 @@ def _drop_hidden(below: Mapping[LogPath, Sequence[str]], tables: set[str], readi
             if is_hidden(name) and name != ".." and _split_fields(route[:depth]).table in tables:
                 causes.append(name)
         if causes:
-            hidden.append(causes[0])
+            hidden[file] = causes[0]
         else:
             files.append(file)
+    # Outside a table, a folder such as `_old` is a person's, and may have more of the same logs.
+    suffixes = set() if tables else {suffix for file in files for suffix in paths[file].suffixes}
+    for name in dict.fromkeys(name for file, name in hidden.items() if suffixes.intersection(paths[file].suffixes)):
+        if name.startswith("_"):
+            reading.doubts.append(f"left out: {escape_name(name)}: a hidden folder; name it too if it has logs")
     if hidden:
-        examples = list_some([escape_name(name) for name in dict.fromkeys(hidden)], 3)
+        examples = list_some([escape_name(name) for name in dict.fromkeys(hidden.values())], 3)
         reading.notes.append(f"left out as hidden or temporary, as in Spark: {examples}")
     return files
 

@@ -116,10 +116,11 @@ def _is_users_order(files: Sequence[_Part]) -> bool:
     """Return whether the user has named these files in an order that no shell gives, and that can be their age."""
     if len({part.current for part in files}) == 1 and any(str(part.log.place) == part.current for part in files[:-1]):
         return False  # the current file is the newest
-    return not _is_shells_order([part.log for part in files])
+    return not is_shells_order([part.log for part in files])
 
 
-def _is_shells_order(logs: Sequence[Log]) -> bool:
+def is_shells_order(logs: Sequence[Log]) -> bool:
+    """Return whether the named logs are in alphabetical order, which need not be the user's choice."""
     paths = [str(log.place) for log in logs if not log.inside]
     collated = [re.sub(r"[\W_]", "", path).lower() for path in paths]  # most locales ignore case and punctuation
     return paths == sorted(paths) or collated == sorted(collated)
@@ -158,7 +159,7 @@ def _list_continued_parts(logs: Sequence[Log], reading: ReadOptions, order: str 
     currents = [certain.get(log.number) or _remove_marks(log, _ROTATION_MARKS) for log in logs]
     paths = {str(log.place) for log in logs}
     rotations = Counter(currents)
-    may_move = reading.together or _is_shells_order(logs)
+    may_move = reading.together or is_shells_order(logs)
     parts = []
     for log, current in zip(logs, currents, strict=True):
         layout = log.form.layout

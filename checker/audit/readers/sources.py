@@ -33,7 +33,7 @@ from ..distributed.datasets import concatenate
 from ..tables import EVENTS, IGNORED
 from . import csv_tables, detection, encodings, json_documents, ndjson, parquet_logs, part_files, precede_traces, shiviz
 from .detection import JSON, NDJSON, PARQUET, SAMPLE_LINES, SPANS, TRACE, LogFormat, ReadOptions
-from .fields import FIELD_NAMES, FieldLayout, FolderFields, Record, unknown_field_error
+from .fields import FIELD_NAMES, FieldLayout, FolderFields, Record, normalise_name, unknown_field_error
 from .folders import PART_NAME, FoundFile, TablePart, find_table, list_files
 from .garbage_collection import collect_garbage_rarely
 from .nested_lists import infer_nested_layout, list_known_fields
@@ -54,6 +54,7 @@ NON_LOG_SUFFIXES = {
 }
 """Files in a folder with these suffixes are skipped: a manual or program may have lines that look like events."""
 NON_LOG_STEMS = ("readme", "license", "notes", "makefile", "dockerfile")
+DATE_UNITS = ("year", "month", "week", "day", "hour", "minute")
 DATE_IN_PATH = re.compile(r"(?<![0-9a-f])20\d\d[-_/]?[01]\d[-_/]?[0-3]\d(?:[-_T]?\d+)*")
 DATE_IN_NAME = re.compile(r"[-._]20\d\d[-_]?[01]\d[-_]?[0-3]\d(?:[-_T]?\d+)*")
 
@@ -156,12 +157,13 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
     for name, parts in tables.items():
         shared |= _detect_table(name, parts, named, reading)
     written = {file.part.table for file in files if file.part and PART_NAME.match(file.path.name)}
+    common = _find_common_folders(files, reading)
     logs: list[Log] = []
     for file in (file for file in files if not file.part or file.path in shared):
         path, table = file.path, file.part.table if file.part else None
         is_stray = len(files) > 1 and _is_plainly_no_log(path) and path.is_file()  # as of the pattern `logs/*`
         with skip_if_unreadable(path, file.is_inside or is_stray, reading):
-            form = shared.get(path) or _detect_file(file, reading)
+            form = shared.get(path) or _detect_file(file, common, reading)
             if len(files) == 1 and not file.is_inside:
                 table = None
             elif file.part and table not in written:
@@ -193,12 +195,29 @@ def _name_table(part: TablePart, layout: FieldLayout) -> str | None:
     columns = {name for meaning in (*FIELD_NAMES, "subkey") for name in layout.fields.get(meaning, ())}
     columns.intersection_update(*layout.folders.values)
     columns |= {name for name, value in part.fields.items() if DATE_IN_PATH.match(value or "")}
+    if layout.sampled_fields("time"):
+        columns |= {name for name in part.fields if name.lower() in DATE_UNITS}
     runs = [f"{name}={value}" for name, value in part.fields.items() if name not in columns]
     return "/".join([part.table, *reversed(runs)]) if len(runs) < len(part.fields) else None
 
 
-def _detect_file(file: FoundFile, reading: ReadOptions) -> LogFormat:
-    """Detect the format of a file by itself. Raises EnvironmentProblem or OSError."""
+def _find_common_folders(files: Sequence[FoundFile], reading: ReadOptions) -> set[str]:
+    """Return the names of the folders `name=value` that would merge logs which are no parts of a table.
+
+    `host=web/shop.log` and `host=web/mail.log` are two processes, and `a/run=1/x.log` and `b/run=1/x.log` two runs.
+    """
+    logs = [file.path for file in files if not (file.part or _is_plainly_no_log(file.path))]
+    sizes = Counter(folder for path in logs for folder in find_table(path).fields.items())
+    common = set()
+    for (name, _), size in sizes.items():
+        is_only_process = normalise_name(name) in FIELD_NAMES["process"] and size == len(logs)
+        if size > 1 and (is_only_process or normalise_name(name) in FIELD_NAMES["execution"]):
+            common.add(name)
+    return common.difference(reading.fields.values())
+
+
+def _detect_file(file: FoundFile, common: set[str], reading: ReadOptions) -> LogFormat:
+    """Detect the format of a file by itself, without its `common` folders. Raises EnvironmentProblem or OSError."""
     path = file.path
     if isinstance(path, Path) and not path.is_file():
         raise EnvironmentProblem(f"{path}: {'not a regular file' if path.exists() else 'no such log'}")
@@ -208,7 +227,8 @@ def _detect_file(file: FoundFile, reading: ReadOptions) -> LogFormat:
         advice = advise_dataframe(file.part.table, format, reading)
         raise EnvironmentProblem(f"{path}: precede does not read this format; {advice}")
     form = detection.detect_format(path, reading)
-    place = find_table(path)
+    table, fields = find_table(path)
+    place = file.part or TablePart(table, {name: value for name, value in fields.items() if name not in common})
     has_fields = place.fields and (file.part or form.format != SPANS)
     return part_files.add_folder_fields(path, form, place, reading) if has_fields else form
 

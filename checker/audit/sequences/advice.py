@@ -285,6 +285,8 @@ class _Search:
         has_known_order = outcome.rules.order or any(log.is_unordered for log in outcome.sources)
         if outcome.verdict != Verdict.INCOMPLETE or has_known_order or not crosses_files:
             return
+        if outcome.choice and outcome.counts.has_contrary_times:
+            return  # the files overlap in time, so one after the other they would show faults that are none
         variants = [Variant(order="lines")]
         if self.sample.heads[0].log.form.layout.words.selects_lines and outcome.rules.has_statements:
             variants.append(Variant(fields=("text=",), order="lines"))
