@@ -207,6 +207,27 @@ def test_files_that_overlap_in_time_are_not_advised_to_follow_each_other(tmp_pat
     assert codes(tmp_path, **OFFSET) == [3, 0, 0]
 
 
+@pytest.mark.parametrize(("fault", "expected"), [(None, 0), (2, 12)])
+def test_files_of_one_name_may_be_one_process(tmp_path, fault, expected):
+    folders = save(tmp_path / "folders", cut(clinic(fault), "{topic}/{service}.log"), without=["service"])
+    assert set(codes(folders)) == {3}
+    assert codes(folders, together="all", field="process=") == [0]
+    renamed = save(tmp_path / "renamed", cut(clinic(fault), "{service}.{topic}.log"), without=["service"])
+    assert codes(renamed)[:2] == ([3, 12] if fault else [0])
+    assert codes(save(tmp_path / "own", cut(clinic(fault), "{service}/app.log"), without=["service"])) == [expected]
+
+
+def test_a_folder_for_each_day_does_not_split_a_process(tmp_path):
+    files = cut(clinic(1)[:9], "monday/{service}.log") | cut(clinic(1)[9:], "tuesday/{service}.log")
+    assert codes(save(tmp_path, files, without=["service"])) == [3]
+
+
+def test_page_10_follows_page_9_unless_the_user_names_it_first(tmp_path):
+    save(tmp_path, {f"page{n + 1}.csv": meter(records=20)[2 * n : 2 * n + 2] for n in range(10)}, without=["time"])
+    assert codes(tmp_path, order="lines", **OFFSET) == codes(list_files(tmp_path), order="lines", **OFFSET) == [0]
+    assert codes([tmp_path / "page10.csv", tmp_path / "page9.csv"], order="lines", **OFFSET) == [12]
+
+
 # Lines or times
 
 DAYS = "day={day}/part-00000.parquet"
@@ -316,9 +337,14 @@ def test_rising_dates_count_for_more_than_a_short_span(tmp_path):
 
 def test_dates_that_fit_both_orders_do_not_sort_the_files(tmp_path):
     old, new = respell(meter()[:6], "05/03/2026 %H:%M"), respell(meter()[6:12], "06/02/2026 %H:%M")
-    assert codes(save(tmp_path, {"app.log.1": old, "app.log": new}), **OFFSET) == [0]
+    assert codes(save(tmp_path, {"app.log.1": old, "app.log": new}), order="lines", **OFFSET) == [0]
     with pytest.raises(UsageError, match="the day or the month first"):
         precede.audit(tmp_path, order="time", **OFFSET)
+
+
+def test_dropped_dates_do_not_hide_a_fault(tmp_path):
+    old, new = respell(swap(meter(0), 0, 2)[:6], "03/10/2026 %H:%M"), respell(meter()[6:12], "04/02/2026 %H:%M")
+    assert codes(save(tmp_path, {"app.log.1": old, "app.log": new}), **OFFSET) == [3]
 
 
 def test_dates_that_fit_both_orders_still_contradict_the_lines(tmp_path):

@@ -48,9 +48,12 @@ def settle_date_order(logs: Sequence[Log], reading: ReadOptions, order: str | No
         date_order = _choose_order(group, reading, may_guess=len(logs) == 1 and order in (None, "lines"))
         if date_order is None:
             message = f"{reading.name(group[0].path)}: {UNDECIDED}"
-            if order != "lines" and (order or group[0].table):
+            if order == "lines":
+                reading.notes.append(message)
+            elif order or group[0].table:
                 raise UsageError(message)
-            reading.notes.append(message)
+            else:  # the times might have contradicted the lines, or the names of the files
+                reading.doubts.append(f"{message}, or name the files from the oldest to the newest, with --order lines")
         for log in group:
             fields = log.form.layout.fields if date_order else {**log.form.layout.fields, "time": [], "end": []}
             settled[log.number] = _change_layout(log, date_order=date_order, fields=fields)

@@ -54,6 +54,8 @@ def order_logs(logs: Sequence[Log], reading: ReadOptions, order: str | None) -> 
     If a log was rotated and neither times nor names tell the order, its files are marked as `is_unordered`, and
     the audit is incomplete.
     """
+    if order == "lines":
+        logs = _sort_numbered_files(logs)
     parts = _list_continued_parts(logs, reading, order)
     paths = {str(log.place) for log in logs}
     parts = list(map(_drop_times_of_day, parts))
@@ -80,6 +82,23 @@ def order_logs(logs: Sequence[Log], reading: ReadOptions, order: str | None) -> 
         return ordered
     # Each unordered file becomes an execution, so that no finding rests on a guess.
     return [replace(log, default=escape_name(str(log.place))) if log.is_unordered else log for log in ordered]
+
+
+def _sort_numbered_files(logs: Sequence[Log]) -> list[Log]:
+    """Undo the alphabetical order page1, page10, page2 of a folder or a shell's pattern."""
+    series = defaultdict(list)
+    for log in logs:
+        if not log.table and log.format not in (SPANS, TRACE):
+            series[tuple(_split_numbers(str(log.place))[::2])].append(log)
+    ordered = list(logs)
+    for files in series.values():
+        by_number = sorted(files, key=lambda log: _split_numbers(str(log.place)))
+        # `app.log.10 app.log.9` is alphabetical too, but a user who names these means it.
+        is_meant = files == by_number[::-1] or not is_shells_order(files)
+        if all(log.inside for log in files) or not (is_meant or any(log.inside for log in files)):
+            for displaced, log in zip(files, by_number, strict=True):
+                ordered[displaced.number] = replace(log, number=displaced.number)
+    return ordered
 
 
 def _sort_by_age(files: list[_Part], paths: Container[str]) -> tuple[list[_Part], set[int]]:
