@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from precede import prove
+from precede.checker.core.job_scope import job_scope
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.trace import read_trace, write_trace
 from precede.checker.core.trace.replay import replay
@@ -44,6 +45,7 @@ def replay_from_file(trace, calls, folder):
 
 
 @pytest.mark.parametrize("model", [RIGHT, pytest.param(MATRIX, marks=pytest.mark.slow)], ids=["Right", "Matrix"])
+@job_scope()
 def test_all_lines_count_after_a_search_has_inserted_probes(model):
     problem = build_problem(model, sends=4)
     code_before = type(problem.calls.model).receive.__code__

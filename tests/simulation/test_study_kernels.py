@@ -13,6 +13,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from precede.checker.simulation import digests
 from precede.checker.simulation.compiled.kernels import KERNELS, simulate
 from precede.checker.simulation.outcome import Outcome
 from precede.checker.simulation.simulation import Simulation
@@ -30,9 +31,6 @@ class MixedSA(CATALOG["sa"]):  # type: ignore[misc,name-defined]
     def threshold(self, i: int, n: int) -> int:
         """n + 1 for odd processes, n^2 for even ones."""
         return n + 1 if i % 2 else n * n
-
-
-MixedSA.__name__ = "SA"  # it carries the same control information as SA
 
 
 def run_model_and_kernel(
@@ -122,7 +120,8 @@ def test_the_prs_kernel_matches_its_model_in_each_form(form: tuple[str, ...]) ->
     assert form == PRS_VARIANTS[0] or not np.array_equal(plain.units, slow.units), "the reading changes what is carried"
 
 
-def test_the_sa_kernel_matches_its_model_with_mixed_thresholds() -> None:
+def test_the_sa_kernel_matches_its_model_with_mixed_thresholds(monkeypatch) -> None:
+    monkeypatch.setitem(digests._EXTRACTORS_BY_ORIGIN, (__name__, "MixedSA"), digests.TRIPLE_EXTRACTORS[CATALOG["sa"]])
     schedule = generate_schedule(workload_for("sa", processes=4, load="unicast", delay=0.2))
     slow = Simulation(MixedSA(), schedule, "causal").run()
     assert_same(slow, simulate("sa", schedule, "causal", detailed=True, thresholds=(5, 16, 5, 16)))

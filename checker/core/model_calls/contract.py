@@ -186,7 +186,7 @@ class ContractChecker:
                 raise self._error(
                     f"send transmits no packet to destination {d}, the sender: its own copy goes through `receive` "
                     "too, so transmit one to each of message.dests, and deliver it only there; or set self_messages "
-                    '= "forbidden", and deliver nothing in `send`'
+                    '= "forbidden", and deliver nothing in `send`. A model that delivers there must set direct = False'
                 )
             if copies != 1:
                 many = "no packet" if copies == 0 else f"{copies} packets"
