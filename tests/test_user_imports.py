@@ -133,3 +133,33 @@ def test_a_session_answers_as_a_new_process_after_each_edit(jobs, autoreload, ru
     mixed = [one["mixed"] for one in rounds.values()]
     assert mixed[:10] == ["violated"] * 10
     assert "holds" not in mixed
+
+
+TWO_DATA_FILES = """
+import os, pathlib
+SLACK = int(pathlib.Path("slack.txt").read_text()) + int(pathlib.Path(os.environ["EXTRA"]).read_text())
+"""
+EDIT_OF_DATA = """
+import os, pathlib
+os.environ["EXTRA"] = "extra"
+import {imports}
+print(precede.check("mine.py", sends=2).verdict)
+pathlib.Path("extra").write_text("1")
+print(precede.check("mine.py", sends=2).verdict)
+"""
+
+
+@pytest.mark.slow
+def test_an_edit_of_a_file_with_a_computed_name_counts_or_gets_a_note(tmp_path):
+    def run_session(imports):
+        folder = shutil.copytree(CASES / "sweep", tmp_path / imports)
+        (folder / "config.py").write_text((folder / "config.py").read_text() + TWO_DATA_FILES)
+        (folder / "slack.txt").write_text("0")
+        (folder / "extra").write_text("0")
+        command = [sys.executable, "-c", EDIT_OF_DATA.format(imports=imports)]
+        return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=True)
+
+    note = "note: precede may miss edits of the files that config has read: import precede first"
+    assert run_session("config, precede").stderr.splitlines() == [note] * 2
+    advised = run_session("precede, config")
+    assert (advised.stdout.split(), advised.stderr) == (["holds", "violated"], "")

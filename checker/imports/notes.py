@@ -14,12 +14,11 @@ _warn = logging.getLogger("precede").warning
 
 
 def note_unknown_data(module: ModuleType) -> None:
-    """Say if a module that was imported before precede reads a file that precede cannot name."""
+    """Say if a module that was imported before precede reads files. Its source need not name them all."""
     record = RECORDS[module]
-    is_blind = not record.is_observed and not any(record.data.values())
     is_program = module.__name__ == "__main__" or "@pytest_ar" in vars(module)
-    if is_blind and not is_program and syntax.list_reading_calls(syntax.parse(record.source)):
-        _warn("note: precede cannot see edits of files that %s may have read: import precede first", module.__name__)
+    if not record.is_observed and not is_program and syntax.list_reading_calls(syntax.parse(record.source)):
+        _warn("note: precede may miss edits of the files that %s has read: import precede first", module.__name__)
 
 
 def note_missed_settings(module: ModuleType) -> None:
