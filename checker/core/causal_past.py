@@ -44,7 +44,7 @@ class Sent(NamedTuple):
     @property
     def shown(self) -> Message:
         """The message as the model sees it, numbered since its sender's last restart."""
-        return self.message._replace(number=self.message.number - self.earlier)
+        return self.message._replace(number=self.message.number - self.earlier) if self.earlier else self.message
 
     @property
     def id(self) -> MessageId:

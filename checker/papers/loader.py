@@ -21,6 +21,7 @@ import re
 import tomllib
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import fields
+from fnmatch import fnmatch
 from functools import cache
 from importlib import resources
 from typing import Any
@@ -37,10 +38,13 @@ AMBIGUITY_ID = re.compile(r"[A-Z]+-\d+")
 
 
 @cache
-def load_registry() -> tuple[RegistryRow, ...]:
-    """Return all rows in file order, claims first. Raises SpecificationError for a malformed or duplicate row."""
+def load_registry(pattern: str = "*.toml") -> tuple[RegistryRow, ...]:
+    """Return the rows of the files whose names match `pattern`, in file order, claims first.
+
+    Raises SpecificationError for a malformed or duplicate row.
+    """
     folder = resources.files("precede.checker.papers") / "registry"
-    files = sorted((file for file in folder.iterdir() if file.name.endswith(".toml")), key=lambda file: file.name)
+    files = sorted((file for file in folder.iterdir() if fnmatch(file.name, pattern)), key=lambda file: file.name)
     rows = [row for file in files for row in parse_rows(file.read_text(encoding="utf-8"), file.name)]
     seen: set[str] = set()
     for row in rows:

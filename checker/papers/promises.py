@@ -36,8 +36,8 @@ def list_promises(name: str, model: Model) -> dict[str, str]:
     readings = {f"{id}{letter}" for id, letter in letters.items()}
     omitted = {*ABOUT_THE_TEXT, *(id for claimed in CATALOG[name].claims for id in IMPLIED.get(claimed, ()))}
     promises: dict[str, str] = {}
-    for row in load_registry():
-        if not row.is_claim or row.about != name or row.verdict not in TRUE_VERDICTS:
+    for row in load_registry("claims_*.toml"):  # the readings would take four times as long to parse
+        if row.about != name or row.verdict not in TRUE_VERDICTS:
             continue
         for evidence in row.evidence:
             for id, expected in evidence.expect.items():

@@ -152,3 +152,7 @@ def test_a_list_says_recorded_and_has_the_theorems_before_lemmas_and_readings(co
     assert run(command.split()) == 0
     text = capsys.readouterr().out
     assert text.index("recorded") < text.index("Theorem 4") < text.index("C-KS-L1") < text.index("KS-2a")
+
+
+def test_the_files_from_which_promises_are_read_hold_exactly_the_claims():
+    assert list(load_registry("claims_*.toml")) == [row for row in load_registry() if row.is_claim]

@@ -31,6 +31,7 @@ from .ks_quantities import (
     newest_known_clocks,
     newest_nonzero_clocks,
     outgoing_entries,
+    required_facts,
     required_on_packet,
     stored_facts,
 )
@@ -93,10 +94,10 @@ def entries_only_shrink_along_edges(model: Any, process: int, before: Any, event
         return True
     # A delivery has two sources, the old LOG and the copy. For each message that a source knows of, the new LOG holds
     # no more than that source.
-    new_log = dict(after.LOG)
+    new_log = {m: D for m, D in dict(after.LOG).items() if D}
 
     def is_within(source: dict[MessageId, frozenset[int]], known: Iterable[MessageId]) -> bool:
-        return all(new_log.get(m, frozenset()) <= source.get(m, frozenset()) for m in known)
+        return all(m in source and new_log[m] <= source[m] for m in new_log.keys() & known)
 
     copy_entries = {**dict(event.control), sent.id: event.message.dests}
     known_to_copy = {s.id for s in sent.past.sent} | {sent.id}
@@ -111,29 +112,31 @@ def first_dropped_facts_were_stored(model: Any, process: int, before: Any, event
         return True
     if isinstance(event, Message):
         passed_on = frozenset.intersection(*map(facts_of_entries, outgoing_entries(model, before, event)))
-        return sent.past.required() - passed_on <= facts_of_entries(before.LOG)
+        return required_facts(sent.past) - passed_on <= facts_of_entries(before.LOG)
     # A fact of the copy may be dropped only if its message was known here, or if it is about this process.
     copy_facts = facts_of_entries({**dict(event.control), sent.id: event.message.dests}.items())
     known = known_before_event(process, event, past)
-    return all(m in known or d == process or (m, d) in facts_of_entries(after.LOG) for m, d in copy_facts)
+    return all(m in known or d == process for m, d in copy_facts - facts_of_entries(after.LOG))
 
 
 @state_claim("C-KS-L7", "an empty entry is the newest of its sender in LOG")
 def empty_entries_are_the_newest(state: Any) -> bool:
     """Lemma 7: an entry without destinations is kept only if its sender has no newer one."""
-    return all(D or t == newest_clocks(state.LOG)[s] for (s, t), D in state.LOG)
+    newest = newest_clocks(state.LOG)
+    return all(D or t == newest[s] for (s, t), D in state.LOG)
 
 
 @ks_claim("C-KS-L7-msg", "an empty entry is the newest of its sender in O_M")
 def empty_entries_of_a_copy_are_the_newest(packet: Packet) -> bool:
     """Lemma 7, for O_M."""
-    return all(D or t == newest_clocks(packet.control)[s] for (s, t), D in packet.control)
+    newest = newest_clocks(packet.control)
+    return all(D or t == newest[s] for (s, t), D in packet.control)
 
 
 @state_claim("C-KS-IMPL", "if LOG lacks a message but has a newer one of its sender, no fact about it is required")
 def missing_entries_are_empty_ones(state: Any, past: Past) -> bool:
     """Section 4.2, allowing implied entries (KS-19b): a message without one is delivered or guaranteed everywhere."""
-    return not missing_required_entries(state.LOG, past.required())
+    return not missing_required_entries(state.LOG, required_facts(past))
 
 
 @ks_claim("C-KS-IMPL-msg", "if O_M lacks a message but has a newer one of its sender, no fact about it is required")
@@ -226,7 +229,7 @@ def empty_entry_of_a_copy_implies_nd_below_n(before: Any, event: Any) -> bool:
 @state_claim("C-KS-S3", "the sum of nd_i of LOG is at most n^2 and the least possible")
 def storage_is_the_least_possible(state: Any, past: Past) -> bool:
     """Section 6.2: LOG needs one pair (sender, destination) for each required fact."""
-    return sum(destination_counts(state.LOG).values()) == count_channels(past.required()) <= len(state.SR) ** 2
+    return sum(destination_counts(state.LOG).values()) == count_channels(required_facts(past)) <= len(state.SR) ** 2
 
 
 @ks_claim("C-KS-S3-msg", "the overhead of a copy, the sum of nd_i, is the least possible")

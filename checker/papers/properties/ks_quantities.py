@@ -35,7 +35,8 @@ def newest_clocks(entries: Entries) -> dict[int, int]:
     """Return the paper's TS: for each sender, the newest clock that has an entry."""
     newest: dict[int, int] = {}
     for (s, t), _ in entries:
-        newest[s] = max(t, newest.get(s, t))
+        if s not in newest or newest[s] < t:
+            newest[s] = t
     return newest
 
 
@@ -56,7 +57,8 @@ def facts_of_entries(entries: Entries) -> frozenset[Fact]:
 
 def has_repeated_destination(entries: Entries) -> bool:
     """Return whether a destination is in two entries of one sender."""
-    return count_channels(facts_of_entries(entries)) < len(facts_of_entries(entries))
+    facts = facts_of_entries(entries)
+    return count_channels(facts) < len(facts)
 
 
 def count_channels(facts: Iterable[Fact]) -> int:
@@ -90,9 +92,18 @@ def missing_required_entries(entries: Entries, required: frozenset[Fact]) -> set
     return {(s, t) for (s, t), _ in required if (s, t) not in stored and t < newest.get(s, 0)}
 
 
+@lru_cache(maxsize=1)  # several lemmas ask about the same state, packet or step in turn
+def required_facts(past: Past) -> frozenset[Fact]:
+    """Return the facts that the propagation constraints require with this past."""
+    return past.required()
+
+
 def required_on_packet(packet: Packet, past: Past) -> frozenset[Fact]:
     """Return the facts required on a copy, except about its own message. `past` is the past before the send."""
-    return required_on_copy(Sent(packet.message, past), packet.to)
+    return _required_on_copy(Sent(packet.message, past), packet.to)
+
+
+_required_on_copy = lru_cache(maxsize=1)(required_on_copy)
 
 
 def find_sent(event: Any, past: Past) -> Sent | None:
@@ -101,7 +112,7 @@ def find_sent(event: Any, past: Past) -> Sent | None:
     return _find_message(message, past) if isinstance(message, Message) else None
 
 
-@lru_cache(maxsize=1)  # several lemmas ask about the same step in turn
+@lru_cache(maxsize=1)
 def _find_message(message: Message, past: Past) -> Sent | None:
     return next((s for s in past.sent if s.message.sender == message.sender and s.shown == message), None)
 
@@ -115,14 +126,14 @@ def known_before_event(process: int, event: Any, past: Past) -> frozenset[Messag
 def _list_known(process: int, current: Sent | None, is_receipt: bool, past: Past) -> frozenset[MessageId]:
     # The earlier past consists of the messages that the process had sent or delivered, and their pasts. The event's own
     # message counts only if the process sent it to itself and now receives it.
-    known: set[MessageId] = set()
+    known: set[Sent] = set()
     for s in past.sent:
         is_sent_here = s.message.sender == process
         is_delivered_here = (s.id, process) in past.delivered
         was_known = (is_sent_here and is_receipt) if s == current else (is_sent_here or is_delivered_here)
         if was_known:
-            known.update(each.id for each in s.past.sent | {s})
-    return frozenset(known)
+            known |= s.past.sent | {s}
+    return frozenset(s.id for s in known)
 
 
 def outgoing_entries(model: Any, before: Any, message: Message) -> Iterator[Entries]:

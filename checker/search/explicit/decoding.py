@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from precede.checker.core.causal_past import LocalEvent, Past, Sent
+from precede.checker.core.causal_past import LocalEvent, MessageId, Past, Sent
 from precede.checker.core.semantics.local_steps import in_causal_order
 from precede.models import Message, Packet, Signal, State
 from .state_space import StateSpace
@@ -50,6 +50,7 @@ class Decoder:
         self.space = space
         self._pasts: dict[int, Past] = {}  # cache of `decode_past`
         self._sent: dict[int, Sent] = {}  # cache of `decode_send`
+        self._own_deliveries: dict[tuple[bytes, int], frozenset[tuple[MessageId, int]]] = {}
         self._deliveries: list[tuple[Message, ...]] = [()]
         """This and the next: for each timeline so far, `delivery_sequence` and `simultaneous_deliveries`."""
         self._simultaneous: list[frozenset[int]] = [frozenset()]
@@ -72,19 +73,26 @@ class Decoder:
             pasts, sends = self.space.pasts, self.space.sends
             owner = int(pasts.owner[number])
             sent: set[Sent] = set()
-            delivered = {(self._message_id(bit), owner + 1) for bit in list_bits(pasts.own[number])}
+            delivered = set(self._decode_deliveries(number, owner))
             # The table has only the newest known send of each process. The past before that send has the deliveries
             # of that process, and leads on to its earlier sends.
             for process, newest in enumerate(pasts.newest[number].tolist()):
                 if newest and process != owner:
-                    before = pasts.own[sends.past[newest]]
-                    delivered |= {(self._message_id(bit), process + 1) for bit in list_bits(before)}
+                    delivered |= self._decode_deliveries(sends.past[newest], process)
                 while newest:
                     sent.add(self.decode_send(newest))
                     newest = int(pasts.newest[sends.past[newest], process])
             events = self._decode_timeline(int(pasts.timeline[number])) if self.space.calls.model.semantic else ()
             self._pasts[number] = Past(frozenset(sent), frozenset(delivered), events)
         return self._pasts[number]
+
+    def _decode_deliveries(self, past: int, owner: int) -> frozenset[tuple[MessageId, int]]:
+        """Return the deliveries that the owner of a past has made itself. Most pasts share these with many others."""
+        mask = self.space.pasts.own[past]
+        key = mask.tobytes(), owner
+        if key not in self._own_deliveries:
+            self._own_deliveries[key] = frozenset((self._message_id(bit), owner + 1) for bit in list_bits(mask))
+        return self._own_deliveries[key]
 
     def _decode_timeline(self, timeline: int) -> tuple[LocalEvent, ...]:
         """Return the events of a timeline, the oldest first. It is stored as a linked list, the newest first."""

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from operator import itemgetter
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 
@@ -82,13 +82,14 @@ def assign_bits(properties: Properties) -> dict[str, int]:
     return {name: bits[name] for name in map(property_name, properties)}
 
 
-class CachedProperty(NamedTuple):
-    """A user's property with its bit and its cached results: 0, its bit, or FAILED. `key_of` gives the cache key."""
+@dataclass
+class PropertyGroup:
+    """The user's properties that read the same parameters, and so share their arguments and one cache."""
 
-    item: UserProperty
-    bit: int
+    needs: frozenset[str]
     key_of: Callable[[Arguments], Any]
-    results: dict[Any, int]
+    members: list[tuple[UserProperty, int]] = field(default_factory=list)  # each with its bit
+    flags: dict[Any, int] = field(default_factory=dict)  # by key: the bits of the violated members, and perhaps FAILED
 
 
 @dataclass
@@ -114,12 +115,17 @@ class PropertyMonitor:
         self.decoder = decoder
         self.space = decoder.space
         bits = assign_bits(properties)
-        self.by_kind: dict[str, list[CachedProperty]] = {"state": [], "packet": [], "step": []}
+        self.by_kind: dict[str, list[PropertyGroup]] = {"state": [], "packet": [], "step": []}
+        groups: dict[tuple[str, frozenset[str], bool], PropertyGroup] = {}
         self._signal_checks: dict[str, SignalChecks] = {}
         for p in properties:
             if isinstance(p, UserProperty) and p.kind in self.by_kind:
-                key_of = itemgetter(*sorted(p.needs | {"past"} if p.for_each_past else p.needs))
-                self.by_kind[p.kind].append(CachedProperty(p, bits[p.name], key_of, {}))
+                signature = p.kind, p.needs, p.for_each_past
+                if signature not in groups:
+                    key_of = itemgetter(*sorted(p.needs | {"past"} if p.for_each_past else p.needs))
+                    groups[signature] = PropertyGroup(p.needs, key_of)
+                    self.by_kind[p.kind].append(groups[signature])
+                groups[signature].members.append((p, bits[p.name]))
                 if p.covers_signals:
                     self._signal_checks[p.name] = SignalChecks(p, bits[p.name])
         self.active = any(self.by_kind.values())
@@ -153,16 +159,23 @@ class PropertyMonitor:
     def _evaluate(self, kind: str, arguments: Arguments) -> int:
         """Return the flags that the properties of one kind set."""
         flags = 0
-        for item, bit, key_of, results in self.by_kind[kind]:
-            cache_key = key_of(arguments)
-            if cache_key not in results:
-                values = {name: self._decode(name, arguments[name]) for name in item.needs}
-                try:
-                    results[cache_key] = 0 if item.judge(**values) else bit
-                except PropertyError as error:
-                    self.space.model.defer(error)
-                    results[cache_key] = FAILED
-            flags |= results[cache_key]
+        for group in self.by_kind[kind]:
+            key = group.key_of(arguments)
+            found = group.flags.get(key)
+            if found is None:
+                found = group.flags[key] = self._call_members(group, arguments)
+            flags |= found
+        return flags
+
+    def _call_members(self, group: PropertyGroup, arguments: Arguments) -> int:
+        values = {name: self._decode(name, arguments[name]) for name in group.needs}
+        flags = 0
+        for item, bit in group.members:
+            try:
+                flags |= 0 if item.judge(**values) else bit
+            except PropertyError as error:
+                self.space.model.defer(error)
+                flags |= FAILED
         return flags
 
     def _evaluate_signal(self, packet: int, sender: int) -> int:
@@ -195,13 +208,16 @@ class PropertyMonitor:
         states = int(np.count_nonzero(space.locals.model[: len(is_reached)][is_reached] != CRASHED_ID))
         packets = int(np.count_nonzero(space.packets.event[:size][space.packets.reached[:size] != 0]))
         evidence = self.global_monitor.collect_evidence() | {MINIMALITY.name: Evidence(states + packets)}
-        for cached in self.by_kind["state"]:
-            evidence[cached.item.name] = Evidence(states)
-        for cached in self.by_kind["step"]:
-            evidence[cached.item.name] = NO_STEP._replace(evaluated=self._checked_steps)
-        for cached in self.by_kind["packet"]:
-            evidence[cached.item.name] = self._count_packets_and_signals(cached.item, packets)
+        for item in self._list_properties("state"):
+            evidence[item.name] = Evidence(states)
+        for item in self._list_properties("step"):
+            evidence[item.name] = NO_STEP._replace(evaluated=self._checked_steps)
+        for item in self._list_properties("packet"):
+            evidence[item.name] = self._count_packets_and_signals(item, packets)
         return evidence
+
+    def _list_properties(self, kind: str) -> list[UserProperty]:
+        return [item for item in self.by_name.values() if isinstance(item, UserProperty) and item.kind == kind]
 
     def _count_packets_and_signals(self, item: UserProperty, packets: int) -> Evidence:
         """Return the evidence for a property that was evaluated on so many `packets`, and perhaps on signals."""
