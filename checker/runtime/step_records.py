@@ -15,6 +15,7 @@ from typing import Any
 from zlib import crc32
 
 from precede.models import Message
+from precede.models.introspection import FROZEN_DICT
 from .codec import ALIAS, FROZENSET
 from .packets import Arrival
 from .process import Outcome
@@ -27,7 +28,7 @@ Cause = tuple[Message, int | None] | Arrival | None
 """A message that is sent, with the event on which it depends; a packet that is taken; or None for an internal step."""
 
 _SET_TAGS = {tag for tag, cls in enumerate(STANDARD_SHAPES, FROZENSET) if issubclass(cls, Set)}
-_DICT_TAGS = {tag for tag, cls in enumerate(STANDARD_SHAPES, FROZENSET) if issubclass(cls, dict)}
+_DICT_TAGS = {tag for tag, cls in enumerate(STANDARD_SHAPES, FROZENSET) if issubclass(cls, dict) or cls is FROZEN_DICT}
 _all_integers = frozenset({int}).issuperset
 
 

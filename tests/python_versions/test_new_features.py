@@ -19,6 +19,7 @@ from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.checker.runtime.codec import Codec
 from precede.checker.runtime.model_code import ModelCode
+from precede.checker.runtime.step_records import _write_canonically
 from precede.checker.spark.session import _silence_loggers
 from precede.checker.support.errors import ModelError, SpecificationError, UsageError
 from precede.checker.tlc.codegen.source.algorithm import translate_model
@@ -202,6 +203,14 @@ def test_a_global_inside_a_frozen_mapping_is_named(kind):
 def test_the_runtime_carries_a_frozendict():
     codec, value = Codec(ModelCode(load_model("frozen.py:Right").model)), FROZEN_DICT({2: [1], 1: FROZEN_DICT()})
     assert repr(codec.decode(codec.pack(codec.flatten(value)))) == repr(value)
+
+
+@since(15)
+def test_the_checksum_of_a_recorded_header_ignores_the_order_of_a_frozendict():
+    codec = Codec(ModelCode(load_model("frozen.py:Right").model))
+    headers = {1: 2, 3: 4}, {3: 4, 1: 2}, {1: 4, 3: 2}
+    first, reordered, other = (_write_canonically(codec.flatten(FROZEN_DICT(header))) for header in headers)
+    assert first == reordered != other
 
 
 @pytest.mark.slow
