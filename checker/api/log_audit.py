@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import math
+import re
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
@@ -56,6 +57,8 @@ READING_OPTIONS = (
     "skew", "separate",
 )  # fmt: skip
 """The options that a suggested command repeats."""
+PATH_FIELD = re.compile(r"process=\(path(?: ([1-9]\d?))?\)")
+"""Matches the --field that says which part of a file's path names its process."""
 MAX_FOLLOWED_LINES = 1000
 """How many of its last lines the result of `follow` keeps."""
 
@@ -191,8 +194,9 @@ class AuditOptions(SparkOptions):
             raise UsageError("--order merge is for several files, and --follow reads one log")
         if self.delimiter and not self.parser:
             raise UsageError("--delimiter is about the expression of --parser, which is not given")
-        ignores_failures = self.sequence and set(self.fields) == {"status="}  # the one --field that suits --parser
-        if self.parser and ((self.fields and not ignores_failures) or self.format):
+        ignores_failures = self.sequence and set(self.fields) == {"status="}  # a --field that suits --parser
+        names_fields = not all(map(PATH_FIELD.fullmatch, self.fields))
+        if self.parser and ((names_fields and not ignores_failures) or self.format):
             raise UsageError("--parser names the fields by its groups; leave out --field and --format")
         if not (self.follow or self.logs):
             raise UsageError("name a LOG: a file, a folder, or - for standard input")
@@ -260,6 +264,9 @@ class AuditOptions(SparkOptions):
         from precede.checker.audit.readers.vocabulary import Vocabulary
 
         words, fields = self._parse_words(), self._parse_fields()
+        path_field = next(filter(None, map(PATH_FIELD.fullmatch, self.fields)), None)
+        if path_field:
+            del fields["process"]
         if self.key:
             fields["key"] = self.key
         if self.sequence:
@@ -289,6 +296,7 @@ class AuditOptions(SparkOptions):
             words=vocabulary,
             format=format,
             separate=self.separate,
+            path_part=int(path_field[1] or 0) if path_field else None,
         )
 
     def _parse_words(self) -> dict[str, int]:
@@ -336,8 +344,11 @@ class AuditOptions(SparkOptions):
                     words += [flag_of(self, name)] if one is True else [flag_of(self, name), str(one)]
         return format_command(*words)
 
-    def restate(self, **changes: Any) -> str:
-        """Return the command that checks the same, with some options changed."""
+    def restate(self, field: str | None = None, **changes: Any) -> str:
+        """Return the command that checks the same, with some options changed. `field` is a value for --field."""
+        if field:
+            meaning = field.partition("=")[0]
+            changes["fields"] = (*(one for one in self.fields if not one.startswith(f"{meaning}=")), field)
         of_model = ("model", "readings", "settings") if isinstance(self.model, str) else ()
         return replace(self, **changes).format_command("key", "master", *of_model)
 

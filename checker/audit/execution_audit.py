@@ -70,13 +70,13 @@ class AuditOutcome:
     divided: int = 0  # the executions that Spark has divided among several tasks
     has_semantic_order: bool = False  # whether the logs are of nodes whose sends say on what they depend
     separate_logs: int = 0  # the executions that only their files or folders tell apart
-    readings: list[dict[str, str]] = field(default_factory=list)
-    """If the answer depends on how the files belong together: the command for each way (see `readings`)."""
+    is_contested: bool = False  # whether the answer depends on how the files belong together
+    readings: list[dict[str, str]] = field(default_factory=list)  # then: the command for each way (see `readings`)
 
     @property
     def verdict(self) -> Verdict:
         """The verdict on all logs together."""
-        if self.readings:
+        if self.is_contested:
             return Verdict.INCOMPLETE
         if self.verdicts["none"] or self.verdicts["fifo"] or self.verdicts.get("race") or self.deviation:
             return Verdict.VIOLATED

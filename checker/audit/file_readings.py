@@ -4,14 +4,16 @@
   and they follow each other in time or lie in the folders of one table, they are one. Otherwise they are audited both
   apart and together.
 - A table is sorted by its times. If the rows of a part contradict these, it is also audited by its lines.
+- Files of one run follow each other as their names do only if their times agree. Without times, the alphabet orders
+  no files, and nothing orders those of topics.
+- If folders name the processes, and some files share one of these names, the user must say which name counts.
 """
 
 from __future__ import annotations
 
 import json
-import re
-from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import chain, pairwise
@@ -26,16 +28,28 @@ from .execution_audit import AuditOptions, AuditOutcome
 from .file_relations import FileRelations, Query, follow_lines
 from .readers.folders import find_table
 from .readers.read_stats import LogSurvey
-from .readers.rotation import has_only_time_of_day, is_shells_order, name_series, order_logs
+from .readers.rotation import differ_in_words, has_only_time_of_day, name_series, order_logs
 from .readers.row_order import has_own_order
-from .readers.sources import Log
-from .readings import ONE_LOG, Choice, ask_for_order, ask_lines_or_times, ask_one_or_several
+from .readers.sources import Log, count_logs
+from .readings import (
+    ONE_LOG,
+    SEPARATE_RUNS,
+    UNORDERED_TOPICS,
+    Choice,
+    ask_for_order,
+    ask_for_processes,
+    ask_lines_or_times,
+    ask_names_or_dates,
+    ask_one_or_several,
+)
 from .totals import Totals
 
 MAX_OVERLAP = 0.05
 """The share of their time by which rotated files may overlap, since threads and machines log a little out of turn."""
 RowBatches = Iterator[list[dict[str, Any]]]
 """Batches of `PARTS` rows."""
+Period = tuple[float, float]
+"""The earliest and the latest of some times; NaN if there are none."""
 
 
 class Events(Protocol):
@@ -80,6 +94,7 @@ class _Group(NamedTuple):
     has_times: bool
     has_dates: bool
     is_successive: bool  # whether the files of each process follow each other, in a known order
+    splits_by_topic: bool  # whether some process has a file for each topic
 
 
 class FileReadings:
@@ -91,14 +106,15 @@ class FileReadings:
         self._is_sorted_on_a_guess = order is None and options.rules.order == "time"
         self._relations: FileRelations | None = None
         self._groups: list[_Group] = []  # those that may each be one log
-        numbers: dict[str, int] = {}
-        names = [] if survey.options.separate else [log.default for log in survey.logs if not has_own_order(log)]
-        self._runs = {name: numbers.setdefault(survey.joined.get(name, name), len(numbers)) for name in names}
-        has_runs, merges = len(numbers) > 1, options.rules.merges
-        if not (has_runs or merges or self._is_sorted_on_a_guess) or not any(one.messages for one in survey.stats):
+        self._runs = _number_runs(survey)
+        has_runs, merges = any(self._runs.values()), options.rules.merges
+        needs_relations = has_runs or merges or self._is_sorted_on_a_guess
+        needs_relations |= options.rules.order != "time" and _may_share_a_process(survey)
+        if not needs_relations or not any(stats.messages for stats in survey.stats):
             return
         names_senders = all(log.form.layout.sampled_fields("sender") for log in survey.logs)
         relations = self._relations = FileRelations.of(events.relate(Query(self._runs, names_senders)))
+        self._topics = relations.find_topics()
         self._groups = list(self._list_groups(relations)) if has_runs else []
         if merges:
             self._main = self._merge(self._main, relations)
@@ -124,30 +140,66 @@ class FileReadings:
     def compare(self, result: AuditOutcome) -> Choice | None:
         """Return what the user must decide, if another reading does not confirm the `result` of `audit`."""
         relations, verdict = self._relations, result.verdict
+        if verdict != Verdict.VIOLATED and (shared := _find_shared_names(self._survey)):
+            return ask_for_processes(shared)  # joining files undoes no violation
         if relations is None:
             return None
         if self._is_sorted_on_a_guess and relations.contradicts_times and verdict != Verdict.INCOMPLETE:
-            by_lines = self._merge(self._unordered._replace(joined=self._main.joined), relations).try_out()
+            by_lines = self._try_merging(relations)
             if by_lines.verdict != verdict and not (verdict == Verdict.VIOLATED and "cycle" in by_lines.doubts):
                 return ask_lines_or_times(self._survey.logs)
         if verdict == Verdict.INCOMPLETE:
             is_futile = relations.repeats or (self._survey.list_incomplete_reasons() and not relations.has_crossing)
             return self._ask(self._groups[0], "each was checked alone") if self._groups and not is_futile else None
-        if self._rests_on_alphabet(relations):
-            return ask_for_order(self._survey.logs)
-        return self._compare_with_joined(result, relations)
+        return self._check_file_order(verdict, relations) or self._compare_with_joined(result, relations)
 
-    def _rests_on_alphabet(self, relations: FileRelations) -> bool:
-        """Return whether only the words in the names of its files order a process, in a run that the rows name."""
-        logs, extents = self._survey.logs, relations.extents
-        is_untimed = (extents["run"].to_numpy() < 0) & np.isnan(extents["earliest"].to_numpy())
-        if self._order or not is_untimed.any() or not is_shells_order(logs):
+    def _check_file_order(self, verdict: Verdict, relations: FileRelations) -> Choice | None:
+        """Return a choice if the verdict rests on a guess about the order of the files of a process within a run."""
+        if self._main.options.rules.order == "time":
+            return None
+        all_logs, is_contradicted = self._survey.logs, False
+        for periods in self._list_split_processes(relations):
+            logs = [all_logs[file] for file in periods]
+            is_placed = all(log.is_placed for log in logs)
+            is_stated = is_placed or (self._order == "lines" and not any(log.inside for log in logs))
+            if self._has_telling_times(periods):
+                # Without --order, the audit itself compares lines and times, but it leaves equal times in place.
+                is_unchecked = not is_placed if self._order else relations.has_ties
+                in_order = list(periods.values())[:: -1 if relations.is_newest_first else 1]
+                is_contradicted |= is_unchecked and not _follow_each_other(in_order, logs)
+            elif self._are_topics(periods):
+                return Choice(UNORDERED_TOPICS, {})
+            elif differ_in_words(logs) and not is_stated:
+                return ask_for_order(all_logs)
+        if is_contradicted and self._try_merging(relations).verdict != verdict:
+            return ask_names_or_dates(all_logs)
+        return None
+
+    def _list_split_processes(self, relations: FileRelations) -> list[dict[int, Period]]:
+        """Return the period of each file, in their order, for each process that has several files in one run."""
+        processes: dict[tuple[int, int], dict[int, Period]] = defaultdict(dict)
+        for extent in relations.extents.to_pylist():
+            if not has_own_order(self._survey.logs[extent["file"]]):
+                periods = processes[extent["run"], extent["process"]]
+                start, end = periods.get(extent["file"], (np.nan, np.nan))
+                periods[extent["file"]] = np.fmin(start, extent["earliest"]), np.fmax(end, extent["latest"])
+        return [periods for periods in processes.values() if len(periods) > 1]
+
+    def _has_telling_times(self, periods: Mapping[int, Period]) -> bool:
+        """Return whether all files have times, and not all the same. --order lines overrules mere times of day."""
+        logs = self._survey.logs
+        if self._order and any(has_only_time_of_day(logs[file], start) for file, (start, _) in periods.items()):
             return False
-        words = {log.number: re.sub(r"\d", "", name_series(log)) for log in logs if not has_own_order(log)}
-        words_of = defaultdict(set)
-        for extent in extents.filter(is_untimed).to_pylist():
-            words_of[extent["process"]].add(words.get(extent["file"]))
-        return any(len(found) > 1 for found in words_of.values())
+        times = np.array(list(periods.values()))
+        return bool(times.min() < times.max())  # False with a NaN
+
+    def _are_topics(self, files: Collection[int]) -> bool:
+        """Return whether each file has one topic, and not all the same. Such files are written side by side."""
+        topics = {self._topics.get(file) for file in files}
+        return len(topics) > 1 and None not in topics
+
+    def _try_merging(self, relations: FileRelations) -> AuditOutcome:
+        return self._merge(self._unordered._replace(joined=self._main.joined), relations).try_out()
 
     def _compare_with_joined(self, result: AuditOutcome, relations: FileRelations) -> Choice | None:
         verdict = result.verdict
@@ -176,6 +228,8 @@ class FileReadings:
 
     def _ask(self, group: _Group, finding: str) -> Choice:
         """Return the choice, with the options under which --together puts the files of a group in order."""
+        if group.splits_by_topic and not group.has_times:
+            return Choice(f"{UNORDERED_TOPICS}, or give --separate", SEPARATE_RUNS)
         joining: dict[str, Any] = {}
         keeps_places = self._order == "lines" or any(log.table for log in group.logs)
         if group.shares_process and self._main.options.rules.order != "time":
@@ -253,14 +307,18 @@ class FileReadings:
         def is_successive(files: set[int]) -> bool:
             names = {logs[file].default for file in files}
             is_series = len({name_series(logs[file]) for file in files}) == 1
-            if len(names) == 1 or not has_dates:
-                return len(names) == 1 or (is_series and not any(log.is_unordered for log in ordered))
+            if len(names) == 1:
+                return True
+            if not has_dates:
+                return is_series and not self._are_topics(files) and not any(log.is_unordered for log in ordered)
             steps = pairwise(sorted(periods[name] for name in names))
             return all(_precedes(*step, MAX_OVERLAP if is_series else 0) for step in steps)
 
         name = f"{ordered[0].default} and {len(times) - 1:,} more"
         shares_process = any(len({self._runs[logs[file].default] for file in files}) > 1 for files in files_of.values())
-        return _Group(ordered, name, shares_process, has_times, has_dates, all(map(is_successive, files_of.values())))
+        follows = all(map(is_successive, files_of.values()))
+        splits_by_topic = any(map(self._are_topics, files_of.values()))
+        return _Group(ordered, name, shares_process, has_times, has_dates, follows, splits_by_topic)
 
     def _order_by_names(self, logs: list[Log]) -> list[Log]:
         """Return the logs in the order that --together would give them."""
@@ -268,6 +326,46 @@ class FileReadings:
         ordered = order_logs([replace(log, number=index) for index, log in enumerate(logs)], reading, self._order)
         by_path = {log.path: log for log in logs}
         return [replace(by_path[log.path], is_unordered=log.is_unordered) for log in ordered]
+
+
+def _number_runs(survey: LogSurvey) -> dict[str, int]:
+    """Return a number for each execution that is named after files. Those that are joined share one."""
+    runs: dict[str, int] = {}
+    numbers: dict[str, int] = {}
+    for log in survey.logs:
+        if not (survey.options.separate or has_own_order(log)):
+            runs[log.default] = numbers.setdefault(survey.joined.get(log.default, log.default), len(numbers))
+    return runs
+
+
+def _may_share_a_process(survey: LogSurvey) -> bool:
+    """Return whether the lines of several logs may order the events of one process."""
+    read = [stats for stats in survey.stats if stats.messages and not has_own_order(stats.log)]
+    processes = [process for stats in read for process in stats.processes]
+    has_one_each = len(read) == len(processes) == len(set(processes))
+    return count_logs(stats.log for stats in read) > 1 and not has_one_each
+
+
+def _find_shared_names(survey: LogSurvey) -> dict[int, str]:
+    """Where folders name processes, return for each N of `(path N)` a name that joins some of them, but not all."""
+    if survey.options.path_part is not None:
+        return {}
+    executions: dict[str, list[Log]] = defaultdict(list)
+    for stats in survey.stats:
+        for name in stats.executions if stats.messages else ():
+            executions[survey.joined.get(name, name)].append(stats.log)
+    shared = {}
+    for logs in executions.values():
+        paths = {log.form.layout.process or "": log.path_names for log in logs if log.path_names}
+        if not any("/" in process for process in paths):
+            continue
+        has_others = not all(log.path_names for log in logs)
+        for part in range(1, max(map(len, paths.values())) + 1):
+            counts = Counter(names[:part][-1] for names in paths.values())
+            [(name, count)] = counts.most_common(1)
+            if count > 1 and (len(counts) > 1 or has_others):
+                shared[part] = name
+    return shared
 
 
 def _is_table(group: _Group) -> bool:
@@ -283,10 +381,16 @@ def _leaves_nothing_open(result: AuditOutcome) -> bool:
     return not (is_open or result.rules.key or result.key_field) and len(result.documents) == result.executions
 
 
-def _precedes(first: tuple[float, float], second: tuple[float, float], tolerance: float) -> bool:
+def _precedes(first: Period, second: Period, tolerance: float) -> bool:
     """Return whether one period ends when the next begins, give or take a share of the shorter one."""
     (start, end), (next_start, next_end) = first, second
     return start < next_start and end - next_start <= tolerance * min(end - start, next_end - next_start)
+
+
+def _follow_each_other(periods: Sequence[Period], logs: Sequence[Log]) -> bool:
+    """Return whether each of the periods of these logs has ended when the next begins."""
+    tolerance = 0 if differ_in_words(logs) else MAX_OVERLAP
+    return all(one[1] <= other[0] or _precedes(one, other, tolerance) for one, other in pairwise(periods))
 
 
 def _renumber_files(numbers: Any, events: pa.Table) -> pa.Table:

@@ -35,8 +35,8 @@ class FileRelations(NamedTuple):
     """The results of `compare_outlines`."""
 
     extents: pa.Table
-    """For each `file` and `process` in a block: the `run`, the last `line`, the `earliest` and `latest` time, and
-    whether the time `rises` or `falls` from one line to the next."""
+    """For each `file` and `process` in a block: the `run`, the last `line`, the `earliest` and `latest` time,
+    whether the time `rises` or `falls` from one line to the next, and the `topic` if all events have one, else -1."""
     repeats: list[tuple[int, int]]  # a run that sends an id, and the last run before it that does so too; sorted
     has_crossing: bool  # whether a run gets a message that only another one sends
     has_ties: bool  # whether a process has the same time in two files
@@ -59,6 +59,11 @@ class FileRelations(NamedTuple):
         file, process, earliest, latest = _read(self.extents, "file", "process", "earliest", "latest")
         between_blocks = (np.diff(file) == 0) & (np.diff(process) == 0) & (earliest[1:] < latest[:-1])
         return bool(pc.any(self.extents["falls"]).as_py() or between_blocks.any()) and not self.is_newest_first
+
+    def find_topics(self) -> dict[int, int]:
+        """Return a hash of the topic of each file that has only one."""
+        ranges = self.extents.group_by("file").aggregate([("topic", "min"), ("topic", "max")]).to_pylist()
+        return {one["file"]: one["topic_min"] for one in ranges if one["topic_min"] == one["topic_max"] != -1}
 
 
 def _read(table: pa.Table, *names: str) -> list[Array]:
@@ -120,6 +125,9 @@ def _measure_extents(events: pa.Table, run: Array, process: Array) -> pa.Table:
     columns["line"] = np.maximum.reduceat(line[order], starts)
     columns |= {"earliest": np.fmin.reduceat(time[order], starts), "latest": np.fmax.reduceat(time[order], starts)}
     columns |= {"rises": np.logical_or.reduceat(step > 0, starts), "falls": np.logical_or.reduceat(step < 0, starts)}
+    topic = np.broadcast_to(_hash_names(events["channel"]), len(order))[order]
+    lowest, highest = np.minimum.reduceat(topic, starts), np.maximum.reduceat(topic, starts)
+    columns["topic"] = np.where(lowest == highest, lowest, -1)
     return pa.table(columns)
 
 

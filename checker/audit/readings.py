@@ -5,7 +5,7 @@ Where precede has to guess among them, it gives a verdict only if they agree. Ot
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from precede.checker.core.trace.values import printable
@@ -13,6 +13,10 @@ from .readers.sources import Log
 
 ONE_LOG = "all"
 """The name that a printed command gives to --together."""
+SUCCESSIVE = "each file ends before the next one in this command begins"
+"""The condition of a command with --order lines that names the files."""
+SEPARATE_RUNS: dict[str, dict[str, Any]] = {"they are separate runs": {"separate": True, "together": None}}
+UNORDERED_TOPICS = "a process has a file for each topic, and no dates order its events across them; log their times"
 Restate = Callable[..., str]
 """Returns the user's command with the options that its keywords change."""
 
@@ -36,21 +40,48 @@ def format_readings(readings: Sequence[dict[str, str]]) -> list[str]:
 def ask_one_or_several(finding: str, **joining: Any) -> Choice:
     """Return the choice between one log and separate runs. `joining` has the further options of the former."""
     is_named = joining.get("order") == "lines"
-    one = "they are one log, and you name its files from the oldest to the newest" if is_named else "they are one log"
+    one = f"they are one log, and {SUCCESSIVE}" if is_named else "they are one log"
     order = f" --order {joining['order']}" if "order" in joining else ""
     return Choice(
         f"the files may be one log or separate runs, and {finding}; give --together NAME{order}, or --separate",
-        {one: {"together": ONE_LOG, **joining}, "they are separate runs": {"separate": True, "together": None}},
+        {one: {"together": ONE_LOG, **joining}, **SEPARATE_RUNS},
     )
 
 
+def _name_in_order(logs: Sequence[Log]) -> dict[str, Any]:
+    return {"order": "lines", "logs": tuple(str(log.place) for log in logs)}
+
+
 def ask_for_order(logs: Sequence[Log]) -> Choice:
-    """Return the choice for files whose rows name one run, but have no times."""
-    named = {"order": "lines", "logs": tuple(str(log.place) for log in logs)}
+    """Return the choice for files of one run that only the alphabet orders."""
     return Choice(
         "a process has events in several files, and no times order them; if the files follow each other, name them "
         "from the oldest to the newest, with --order lines",
-        {"you name the files from the oldest to the newest": named},
+        {SUCCESSIVE: _name_in_order(logs)},
+    )
+
+
+def ask_names_or_dates(logs: Sequence[Log]) -> Choice:
+    """Return the choice for files whose times do not confirm that they follow each other as their names do."""
+    options = {"the times say how the files interleave": {"order": "merge"}}
+    if not any(log.form.parser for log in logs):  # which excludes --field
+        options[f"the times are wrong, and {SUCCESSIVE}"] = {**_name_in_order(logs), "field": "time="}
+    return Choice(
+        "the answer is not the same if the names order the files as if their times do; give --order merge if the "
+        "times are right",
+        options,
+    )
+
+
+def ask_for_processes(shared: Mapping[int, str]) -> Choice:
+    """Return the choice of what names a process. `shared` has a name that files share for each N of `(path N)`."""
+    options = {"each file is a process": {"field": "process=(path)"}}
+    for part, name in shared.items():
+        options[f"names such as `{name}` are the processes"] = {"field": f"process=(path {part})"}
+    return Choice(
+        "no field names the process, and the paths may name it in several ways; give --field 'process=(path)' if "
+        "each file is a process, or else 'process=(path N)' for the Nth name from the end",
+        options,
     )
 
 

@@ -153,7 +153,8 @@ def _audit_logs(
         _add_up(result, readings.audit(done), request, survey, store)
         if choice := readings.compare(result):
             result.doubts.insert(len(result.doubts) if result.verdict == Verdict.INCOMPLETE else 0, choice.reason)
-            result.readings, result.traces, result.deviation = choice.list_readings(request.restate), {}, None
+            result.is_contested, result.readings = True, choice.list_readings(request.restate)
+            result.traces, result.deviation = {}, None
     return result, store
 
 
@@ -203,6 +204,7 @@ def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any
         "order": request.rules.order,
         "attempt": request.rules.attempt != "successful" and request.rules.attempt,
         "separate": request.read_options.separate,
+        "path_part": request.read_options.path_part,
         "skew": request.rules.skew,
         "model": request.algorithm and model_digest(load_replayable_model(request.algorithm).model),
         "steps": [[stat.st_size, stat.st_mtime_ns] for stat in steps],

@@ -78,6 +78,40 @@ def codes(logs, **options):
 
 NAMES = ["{word}.log", "{word}/{word}.csv", "app.log.{n}", "part-0000{n}.parquet", "{word}/part-0.parquet"]
 NAMES += ["zone={word}/rows.json", "seed={n}/app.log", "{n}/{word}.jsonl", "app-2026-01-0{n}.log", "{word}"]
+PROCESS_NAMES = ["{word}/{service}/app.log", "{service}/{word}/app.log", "{word}/{service}.log", "{service}.{word}.log"]
+FLAGS = [[], [], ["--together", "all"], ["--order", "lines"], ["--order", "lines", "--together", "all"]]
+
+
+def cut_at_random(rng, rows, by):
+    cuts, pieces = rng.sample(range(1, len(rows)), rng.choice([1, 2])), {}
+    for n, row in enumerate(rows):
+        traits = row | {"period": sum(n >= one for one in cuts)}
+        pieces.setdefault(tuple(traits[name] for name in by), []).append(row)
+    return list(pieces.values())
+
+
+def is_true(condition, words, files):
+    """Return whether the condition of a printed command is true of `files`, which maps paths to parts of one log."""
+    if "each file ends before" in condition:
+        rows = [row for word in words for row in files.get(word, ())]
+        return rows == sorted(rows, key=lambda row: row["time"])
+    services = [rows[0]["service"] for rows in files.values()]
+    if condition == "each file is a process":
+        return len(set(services)) == len(services)
+    return any(phrase in condition for phrase in ["one log", "the times say", *(f"`{one}`" for one in services)])
+
+
+def follow_true_readings(words, files, report):
+    """Return the exit code at which a user arrives who follows each printed command whose condition is true."""
+    code = run([*words, "--json", str(report)])
+    printed = json.loads(report.read_text())
+    for reading in printed["readings"]:
+        command = shlex.split(reading["command"])[1:]
+        if is_true(reading["condition"], command, files):
+            return follow_true_readings(command, files, report)
+    if "lines and times disagree" in printed["answer"]:
+        return follow_true_readings([*words, "--order", "time"], files, report)
+    return code
 
 
 @pytest.mark.slow
@@ -92,17 +126,26 @@ def test_a_log_that_is_cut_at_random_never_gets_the_opposite_verdict(tmp_path):
         is_faulty = rng.random() < 0.5
         make, places, options = rng.choice([(clinic, 4, {}), (clinic, 4, {}), (meter, 16, OFFSET)])
         rows = make(rng.randrange(places) if is_faulty else None)
-        cuts, pieces = rng.sample(range(1, len(rows)), rng.choice([1, 2])), {}
-        for n, row in enumerate(rows):
-            traits = row | {"period": sum(n >= one for one in cuts)}
-            pieces.setdefault(tuple(traits[name] for name in by), []).append(row)
-        pattern, numbers = rng.choice(NAMES), rng.sample(range(1, 10), len(pieces))
-        names = [pattern.format(n=n, word="".join(rng.choices("bcdfgxyz", k=8))) for n in numbers]
         expected = precede.audit(save(folder / "whole", {"one.csv": rows}), **options).exit_code
         assert expected == 12 * is_faulty
-        save(folder / "cut", dict(zip(names, pieces.values(), strict=True)))
-        found = codes(rng.choice([folder / "cut", list_files(folder / "cut")]), **options)
-        assert found == [expected] or found[:2] == [3, expected], names
+
+        pieces, patterns, without = cut_at_random(rng, rows, sorted(by)), NAMES, []
+        if rng.random() < 0.3:  # without times, the numbers in names count as the order of files that share a topic
+            patterns, without = [one for one in NAMES if "{n}" not in one or by == {"topic"}], ["time"]
+        if make is clinic and "service" in by and rng.random() < 0.6:
+            patterns, without = PROCESS_NAMES, [*without, "service"]
+        pattern, files = rng.choice(patterns), {}
+        for n, piece in zip(rng.sample(range(1, 10), len(pieces)), pieces, strict=True):
+            name = pattern.format(n=n, word="".join(rng.choices("bcdfgxyz", k=8)), service=piece[0]["service"])
+            files[str(folder / "cut" / name)] = piece
+        save(folder, files, without)
+
+        logs, flags = rng.choice([[str(folder / "cut")], sorted(files)]), rng.choice(FLAGS)
+        if "time" in without and "lines" in flags and by != {"topic"}:
+            logs = [str(folder / "cut")]  # to name such files would be to state their order
+        words = ["audit", *logs, *flags, *(["--sequence", "offset"] if options else [])]
+        found = follow_true_readings(words, files, folder / "report.json")
+        assert found == expected or (found == 3 and "time" in without), words
 
     check()
 
@@ -142,7 +185,40 @@ def test_runs_that_repeat_their_ids_keep_their_verdict(tmp_path, pattern, fault,
 def test_without_fine_times_nothing_interleaves_the_topics(tmp_path, fault):
     coarse = [row | {"time": row["time"][:7] + "-01"} for row in clinic(fault)]
     assert codes(save(tmp_path, cut(coarse, "{topic}.csv"))) == [3, 3, 0]
-    assert "no dates order" in str(precede.audit(save(tmp_path, cut(coarse, "{topic}.csv"), without=["time"])))
+    assert codes(tmp_path, together="all") == [3]
+
+
+@pytest.mark.parametrize("order", [None, "lines"])
+@pytest.mark.parametrize("names", [("admission.csv", "prescription.csv"), ("topic0.csv", "topic1.csv")])
+def test_untimed_files_of_topics_do_not_follow_each_other(tmp_path, names, order):
+    save(tmp_path, dict(zip(names, cut(clinic(2), "{topic}").values(), strict=True)), without=["time"])
+    assert [one["condition"] for one in precede.audit(tmp_path, order=order).json["readings"]] == [
+        "they are separate runs"
+    ]
+    assert codes(list_files(tmp_path), order=order, together="all") == [3]
+
+
+@pytest.mark.parametrize("order", [None, "lines"])
+def test_the_alphabet_does_not_order_the_files_of_a_folder(tmp_path, order):
+    save(tmp_path, {"old.csv": clinic()[:14], "new.csv": clinic()[14:]}, without=["time"])
+    assert codes(tmp_path, order=order, together="all") == [3, 12]
+    assert codes([tmp_path / "old.csv", tmp_path / "new.csv"], order="lines", together="all") == [0]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("files", "options", "expected"),
+    [
+        (cut(clinic(2), "{topic}.csv"), {"together": "all"}, [3, 12, 3]),
+        (cut(clinic(), "{topic}.csv"), {"together": "all"}, [0]),
+        ({"old.csv": clinic()[:14], "new.csv": clinic()[14:]}, {"together": "all"}, [3, 0, 12]),
+        (cut(stamp([{"offset": (n + 6) % 12, "f": "ba"[n // 6]} for n in range(12)]), "{f}.csv"), OFFSET, [3, 12, 0]),
+    ],
+)
+def test_dates_that_contradict_the_names_count_with_order_lines(tmp_path, files, options, expected):
+    save(tmp_path, files)
+    assert codes(tmp_path, order="lines", **options) == expected
+    assert codes(list_files(tmp_path), order="lines", **options) == expected
 
 
 @pytest.mark.parametrize("without", [[], ["time"]])
@@ -210,16 +286,30 @@ def test_files_that_overlap_in_time_are_not_advised_to_follow_each_other(tmp_pat
 @pytest.mark.parametrize(("fault", "expected"), [(None, 0), (2, 12)])
 def test_files_of_one_name_may_be_one_process(tmp_path, fault, expected):
     folders = save(tmp_path / "folders", cut(clinic(fault), "{topic}/{service}.log"), without=["service"])
-    assert set(codes(folders)) == {3}
-    assert codes(folders, together="all", field="process=") == [0]
+    assert codes(folders, together="all", order="merge")[:3] == [3, 0, expected]
     renamed = save(tmp_path / "renamed", cut(clinic(fault), "{service}.{topic}.log"), without=["service"])
     assert codes(renamed)[:2] == ([3, 12] if fault else [0])
     assert codes(save(tmp_path / "own", cut(clinic(fault), "{service}/app.log"), without=["service"])) == [expected]
 
 
-def test_a_folder_for_each_day_does_not_split_a_process(tmp_path):
-    files = cut(clinic(1)[:9], "monday/{service}.log") | cut(clinic(1)[9:], "tuesday/{service}.log")
-    assert codes(save(tmp_path, files, without=["service"])) == [3]
+@pytest.mark.slow
+@pytest.mark.parametrize("pattern", ["{service}.log", "{service}/app.log"])
+def test_a_folder_for_each_day_does_not_split_a_process(tmp_path, pattern):
+    files = cut(clinic(1)[:9], f"monday/{pattern}") | cut(clinic(1)[9:], f"tuesday/{pattern}")
+    assert codes(save(tmp_path, files, without=["service"]), together="all")[:3] == [3, 0, 12]
+
+
+@pytest.mark.slow
+def test_a_path_names_the_process_that_a_parser_lacks(tmp_path):
+    sends, (first, second) = stamp([{"op": "send", "id": id} for id in "xy"]), stamp([{"op": "deliver"}] * 2)
+    files = {"shop.log": sends, "a/mail/app.log": [first | {"id": "y"}], "b/mail/app.log": [second | {"id": "x"}]}
+    options = {"together": "all", "parser": r'time":"(?<time>[^"]+)","op":"(?<kind>\w+)","id":"(?<message>\w+)'}
+    assert precede.audit(save(tmp_path, files), field="process=(path 2)", **options).exit_code == 12
+
+
+def test_the_alphabet_makes_no_regression_in_a_folder(tmp_path):
+    save(tmp_path, {"old.csv": meter()[:9], "new.csv": meter()[9:]}, without=["time"])
+    assert codes(tmp_path, order="lines", **OFFSET) == [3, 12, 0]
 
 
 def test_page_10_follows_page_9_unless_the_user_names_it_first(tmp_path):
@@ -357,6 +447,7 @@ def test_dates_that_fit_both_orders_still_contradict_the_lines(tmp_path):
     ("files", "options", "expected"),
     [
         (cut(clinic(2), "{topic}.csv"), {}, 3),
+        (cut(clinic(2), "{topic}.csv"), {"together": "all", "order": "lines"}, 3),
         (cut(clinic(2), "zone={op}/rows.csv"), {}, 12),
         ({"app.log.1": clinic(1)[:9], "app.log": clinic(1)[9:]}, {}, 12),
         (cut(swap(clinic(), 3, 4), "day={day}/part-00000.json"), {}, 3),

@@ -279,7 +279,13 @@ REMEDIES = [
         KEY,
         {"field": "group=team"},
     ),
-    Remedy(cause("undelivered"), PLAIN.replace("|b,deliver,2", ""), 0, then=TOGETHER, added=rows("", "b,deliver,2")),
+    Remedy(
+        cause("undelivered"),
+        PLAIN.replace("|b,deliver,2", ""),
+        0,
+        then=TOGETHER,
+        added=rows("", "c,deliver,1|c,deliver,2"),
+    ),
     Remedy(
         cause("local"),
         rows(",box", "a,send,1,x|a,deliver,1,y|b,send,2,x|b,deliver,2,y"),

@@ -136,7 +136,7 @@ def build_json_report(result: AuditOutcome) -> Json:
 
 def _find_execution_outcome(document: ExecutionDocument, result: AuditOutcome) -> Verdict:
     """Return the verdict on one execution. A doubt about the logs may concern any of them, so then none holds."""
-    if result.readings:
+    if result.is_contested:
         return Verdict.INCOMPLETE
     replay = document["model"] or {"verdict": FOLLOWS}
     if document["verdict"] in ("none", "fifo", "race") or replay["verdict"] not in (FOLLOWS, UNDECIDED):

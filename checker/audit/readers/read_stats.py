@@ -9,7 +9,6 @@ b.log of the processes a and b are joined into one.
 from __future__ import annotations
 
 import re
-from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
@@ -276,26 +275,6 @@ def list_single_process_reasons(all_stats: Sequence[ReadStats], joined: dict[str
         yield f"single-process files were checked separately ({names}); if they are one run, give --together NAME"
 
 
-def _list_namesake_reasons(all_stats: Sequence[ReadStats], joined: dict[str, str]) -> Iterator[str]:
-    """Yield a reason for incomplete if paths name the processes of an execution, and may split one of them.
-
-    They do not if all files have one name, as in `shop/app.log`, or if each has its own.
-    """
-    names: dict[str, list[str]] = {}
-    for stats in all_stats:
-        if stats.messages and stats.log.form.layout.process in stats.processes and not stats.log.table:
-            for execution in stats.executions:
-                names.setdefault(joined.get(execution, execution), []).append(stats.log.path.name)
-    for files in names.values():
-        if 1 < len(set(files)) < len(files):
-            [(name, _)] = Counter(files).most_common(1)
-            yield (
-                f"no field names the process, and several files are called {escape_name(name)}; give --field process= "
-                "if each file is a process, or else name those of one process like mail.a.log and mail.b.log"
-            )
-            return
-
-
 @dataclass
 class LogSurvey:
     """The read statistics of all logs, and the shared names of executions that span several files."""
@@ -333,6 +312,4 @@ class LogSurvey:
         """Return every reason why these logs cannot support a verdict of "holds", each with advice."""
         read = [stats for stats in self.stats if stats.log.path not in self.options.left_out]
         own = [reason for stats in read for reason in stats.list_incomplete_reasons()]
-        if "process" not in self.options.fields:
-            own += _list_namesake_reasons(read, self.joined)
         return [*own, *list_single_process_reasons(self.stats, self.joined), *self.options.doubts]

@@ -162,6 +162,11 @@ def name_series(log: Log) -> str:
     return DATE_IN_PATH.sub("", log.table or _remove_marks(log, _CERTAIN_MARKS))
 
 
+def differ_in_words(logs: Sequence[Log]) -> bool:
+    """Return whether the paths differ in more than numbers and rotation, so that only the alphabet sorts them."""
+    return len({re.sub(r"\d", "", name_series(log)) for log in logs}) > 1
+
+
 def _has_index(log: Log, separators: str = ".") -> bool:
     """Return whether a file's name has no date, and its last mark is an index after one of the `separators`."""
     marks = _ROTATION_MARKS.findall(re.sub(_COMPRESSED, "", log.path.name))

@@ -18,7 +18,7 @@ from ..handlers.consumers import strip_replica
 from .date_order import settle_date_order
 from .detection import SPANS, TRACE, ReadOptions, escape_name
 from .fields import to_string
-from .rotation import order_logs
+from .rotation import is_shells_order, order_logs
 from .sequence_fields import is_offset, is_record_timestamp
 from .sources import Log, count_logs
 from .times import is_time_of_day
@@ -44,6 +44,8 @@ def arrange_logs(logs: Sequence[Log], reading: ReadOptions, order: str | None) -
 
     Parts that the user has named are logs of their own if only the order of their names can order their rows.
     """
+    if not is_shells_order(logs):
+        logs = [replace(log, is_placed=not log.inside) for log in logs]
     logs = settle_date_order(logs, reading, order)
     dissolved = {logs[0].table} if reading.separate and count_logs(logs) == 1 else set()
     for parts in _list_unordered_tables(logs, reading):

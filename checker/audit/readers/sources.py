@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, field, replace
 from functools import reduce
-from itertools import groupby, islice
+from itertools import groupby, islice, takewhile
 from pathlib import Path, PurePath
 
 import pyarrow as pa
@@ -79,6 +79,10 @@ class Log:
     """If it is a part file: the folder of its table."""
     shares_layout: bool = False
     """Whether it is a part file of plain rows, whose field layout comes from a sample of the whole table."""
+    is_placed: bool = False
+    """Whether the user has named it, and not in the alphabetical order of a shell's pattern."""
+    path_names: tuple[str, ...] = ()
+    """If its path names its process: the names that might do so, from that of the file up through its folders."""
 
     @property
     def place(self) -> LogPath | StoragePath:
@@ -158,6 +162,7 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
         shared |= _detect_table(name, parts, named, reading)
     written = {file.part.table for file in files if file.part and PART_NAME.match(file.path.name)}
     common = _find_common_folders(files, reading)
+    routes = _list_path_names([file.path for file in files])
     logs: list[Log] = []
     for file in (file for file in files if not file.part or file.path in shared):
         path, table = file.path, file.part.table if file.part else None
@@ -171,8 +176,12 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
             # If no field names the process, each file or table is taken as the log of one process.
             has_no_host = form.parser and not ("process" in form.layout.fields or form.layout.process)
             has_several = len(files) > len(tables.get(table or "", [path]))
+            path_names: tuple[str, ...] = ()
             if has_no_host or (has_several and form.layout.missing == ["process"]):
                 process = table or _name_process(to_pure_path(path), names, endings)
+                path_names = () if table else routes[path]
+                if reading.path_part:
+                    process = routes[path][: reading.path_part][-1]
                 form = replace(form, layout=replace(form.layout, process=detection.escape_name(process)))
             is_hidden = file.is_inside and path.name.startswith((".", "_"))
             if is_hidden and form.format != SPANS and len(form.layout.missing) > 1:
@@ -180,7 +189,7 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
             original = reading.fetched.get(path)
             default = reading.together or table or (path.name if names[path.name] == 1 else str(original or path))
             log = Log(path, len(logs), form, detection.escape_name(default), inside=file.is_inside, original=original)
-            logs.append(replace(log, table=table, shares_layout=bool(shared.get(path))))
+            logs.append(replace(log, table=table, shares_layout=bool(shared.get(path)), path_names=path_names))
     if not logs:
         raise no_logs_error(reading)
     _require_fields(logs, reading)
@@ -278,7 +287,19 @@ def _name_process(path: PurePath, names: Counter[str], endings: Counter[tuple[st
         return "/".join([*path.parts[-3:-1], path.stem])
     if names[path.name] > 1:
         return f"{path.parent.name}/{path.stem}"
-    return DATE_IN_NAME.sub("", path.name).split(".")[0]  # the files of several days are one process
+    return _strip_name(path.name)
+
+
+def _strip_name(name: str) -> str:
+    return DATE_IN_NAME.sub("", name).split(".")[0]  # the files of several days are one process
+
+
+def _list_path_names(files: Sequence[LogPath]) -> dict[LogPath, tuple[str, ...]]:
+    """Return the name of each file, and those of its folders upwards, without the folders that all files share."""
+    paths = {file: to_pure_path(file) for file in files}
+    levels = zip(*(path.parts[:-1] for path in paths.values()), strict=False)
+    shared = len(list(takewhile(lambda names: len(set(names)) == 1, levels)))
+    return {file: (_strip_name(path.name), *reversed(path.parts[shared:-1])) for file, path in paths.items()}
 
 
 def _require_fields(logs: Sequence[Log], reading: ReadOptions) -> None:

@@ -19,7 +19,7 @@ from ..readers.detection import PARQUET, SAMPLE_LINES, SHIVIZ, SPANS, TRACE
 from ..readers.fields import is_partition
 from ..readers.late_fields import LateFields
 from ..readers.read_stats import STATS_COLUMNS, LogSurvey
-from ..readers.rotation import name_series
+from ..readers.rotation import differ_in_words, name_series
 from ..readers.row_order import arrange_logs, choose_row_order, has_foreign_times
 from ..readers.sources import (
     Log,
@@ -31,7 +31,7 @@ from ..readers.sources import (
     read_spans,
     skip_if_unreadable,
 )
-from ..readings import ask_lines_or_times, ask_one_or_several
+from ..readings import ask_lines_or_times, ask_names_or_dates, ask_one_or_several
 from ..tables import format_option, shorten
 from .check import check_records
 from .field_summary import describe_fields
@@ -54,7 +54,8 @@ def audit_sequences(
 ) -> SequenceOutcome:
     """Audit the logs, in this process or on Spark. Raises EnvironmentProblem if a file is unreadable, or UsageError."""
     logs = arrange_logs(detect_logs(paths, reading), reading, rules.order)
-    if rules.order == "lines" and any(log.is_unordered for log in logs):
+    untimed = [log for log in logs if log.inside and not (log.table or log.form.layout.sampled_fields("time"))]
+    if rules.order == "lines" and (any(log.is_unordered for log in logs) or differ_in_words(untimed)):
         rules = rules._replace(order=None)  # a folder does not say in which order the user means its files
 
     def audit(reading: ReadOptions) -> SequenceOutcome:
@@ -172,6 +173,11 @@ def _check_files(
     counts, logs = outcome.counts, outcome.sources
     if counts.falling_times and not _agrees_with_lines(outcome):
         return replace(outcome, choice=ask_lines_or_times(logs), is_contested=True)
+    merging = rules._replace(order="time", merges=True, watches_times=False)
+    if outcome.verdict != Verdict.INCOMPLETE and _may_contradict_dates(logs, rules, survey.options):
+        by_dates = _check_all_readings(survey, merging, run_check).verdict
+        if by_dates not in (outcome.verdict, Verdict.INCOMPLETE):
+            return replace(outcome, choice=ask_names_or_dates(logs), is_contested=True)
     by_time = outcome.by_time or counts
     rests_on_files = "files" in counts.undecided_by or any(one.file != one.other_file for one in by_time.examples)
     if rules.order or rules.is_one_log or outcome.verdict != Verdict.INCOMPLETE or not rests_on_files:
@@ -183,7 +189,6 @@ def _check_files(
     elif counts.has_contrary_times:
         joining = {"order": "merge"}
         if all(log.shares_layout for log in logs) and not by_time.findings.total():  # perhaps the parts of one table
-            merging = rules._replace(order="time", merges=True, watches_times=False)
             merged = _check_all_readings(survey, merging, run_check)
             if merged.verdict == Verdict.HOLDS:
                 return merged
@@ -192,6 +197,14 @@ def _check_files(
     else:
         joining = {}
     return replace(outcome, choice=ask_one_or_several("positions go back between them", **joining))
+
+
+def _may_contradict_dates(logs: Sequence[Log], rules: SequenceRules, reading: ReadOptions) -> bool:
+    """Return whether --order lines takes files with the consumer's dates as a folder or a shell has sorted them."""
+    if rules.order != "lines" or rules.lacks_dates or reading.separate or all(log.is_placed for log in logs):
+        return False
+    has_dates = all(log.form.layout.sampled_fields("time") and not has_foreign_times(log, reading) for log in logs)
+    return has_dates and count_logs(logs) > 1
 
 
 def _agrees_with_lines(outcome: SequenceOutcome) -> bool:
