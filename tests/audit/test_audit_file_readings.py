@@ -185,7 +185,8 @@ def test_runs_that_repeat_their_ids_keep_their_verdict(tmp_path, pattern, fault,
 def test_without_fine_times_nothing_interleaves_the_topics(tmp_path, fault):
     coarse = [row | {"time": row["time"][:7] + "-01"} for row in clinic(fault)]
     assert codes(save(tmp_path, cut(coarse, "{topic}.csv"))) == [3, 3, 0]
-    assert codes(tmp_path, together="all") == [3]
+    undated = [row | {"time": "2026-05-01"} for row in clinic(fault)]
+    assert codes(save(tmp_path, cut(undated, "{topic}.csv")), together="all") == [3]
 
 
 @pytest.mark.parametrize("order", [None, "lines"])

@@ -29,11 +29,12 @@ from pyspark.sql import functions as F
 
 from precede.checker.spark.session import collect_as_arrow
 from ..distributed.datasets import set_columns
+from ..readers.conversions import JSON_OBJECT_MARK
 from ..readers.failure_fields import build_success_pattern, has_known_outcomes
 from ..readers.fields import FieldLayout, FolderFields, is_partition
 from ..readers.message_fields import IDENTITY_MEANINGS
 from ..readers.read_stats import LogSurvey, ReadStats
-from ..readers.records import JSON_OBJECT_MARK, normalise_table
+from ..readers.records import normalise_table
 from ..readers.sources import Log
 from ..sequences.query import RecordSummary
 from ..sequences.records import list_delivering_processes, select_records

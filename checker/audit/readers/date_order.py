@@ -82,11 +82,15 @@ def _choose_order(logs: Sequence[Log], reading: ReadOptions, may_guess: bool) ->
             break
     misfits = {order: measure_misfit(files) for order, files in times.items()}
     evidence = {misfit._replace(span=0) for misfit in misfits.values()}
-    joined = ([time or 0 for file in files for time in file] for files in times.values())
-    is_ambiguous = len(evidence) == 1 and len({np.argsort(every, kind="stable").tobytes() for every in joined}) > 1
+    is_ambiguous = len(evidence) == 1 and len(set(map(_rank_times, times.values()))) > 1
     if is_ambiguous and not may_guess:
         return None
     return min(DATE_ORDERS, key=misfits.__getitem__)
+
+
+def _rank_times(files: Sequence[list[float | None]]) -> tuple[int, ...]:
+    """Return the indices that sort the times of all files together."""
+    return tuple(np.argsort([time or 0 for file in files for time in file], kind="stable"))
 
 
 def _read_time_texts(logs: Sequence[Log], reading: ReadOptions) -> Iterator[list[str]]:

@@ -114,9 +114,9 @@ def _drop_hidden(below: Mapping[LogPath, Sequence[str]], tables: set[str], readi
         else:
             files.append(file)
     # Outside a table, a folder such as `_old` is a person's, and may have more of the same logs.
-    suffixes = set() if tables else {suffix for file in files for suffix in paths[file].suffixes}
+    suffixes = {suffix for file in files for suffix in paths[file].suffixes}
     for name in dict.fromkeys(name for file, name in hidden.items() if suffixes.intersection(paths[file].suffixes)):
-        if name.startswith("_"):
+        if name.startswith("_") and not tables:
             reading.doubts.append(f"left out: {escape_name(name)}: a hidden folder; name it too if it has logs")
     if hidden:
         examples = list_some([escape_name(name) for name in dict.fromkeys(hidden.values())], 3)

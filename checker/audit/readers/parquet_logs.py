@@ -18,10 +18,11 @@ from pyarrow import parquet
 from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.errors import EnvironmentProblem
 from ..tables import EVENTS
+from .conversions import to_arrow_array
 from .fields import FieldLayout, Record, to_string
 from .line_formats import unwrap_record
 from .nested_lists import open_lists
-from .records import build_events_table, flatten_record, normalise_table, to_arrow_array
+from .records import build_events_table, flatten_record, normalise_table
 from .span_rows import find_span_columns
 from .vocabulary import Vocabulary
 

@@ -11,40 +11,43 @@ look like one. Above it are SEND, DELIVER, RECEIVE, and UNCLEAR for an event wit
 
 from __future__ import annotations
 
-import json
-import re
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
 from functools import reduce
 from itertools import filterfalse
 from typing import Any, NamedTuple
-from unicodedata import normalize
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
 from .. import tables
-from ..arrays import drop_empty_texts, is_valid, take_batches
-from ..execution import Array, dictionary_encode
+from ..arrays import is_valid, take_batches
+from ..execution import Array
 from ..tables import BROKEN, DELIVER, DISPOSITION_END, EVENTS, IGNORED, OTHER, RECEIVE, SEND, UNCLEAR, UNUSABLE_BITS
+from .conversions import (
+    JSON_OBJECT_MARK,
+    drop_unusable_lists,
+    sort_json_keys,
+    to_arrow_array,
+    to_comparable_strings,
+    to_destination_lists,
+    to_kinds,
+    to_time_unit,
+    to_times,
+    to_trimmed_strings,
+)
 from .encodings import MAX_LINE_LENGTH, TOO_LONG
 from .failure_fields import ALARM, Outcome, build_success_pattern, has_known_outcomes, read_outcome, says_success
-from .fields import STANDARD_LAYOUT, FieldLayout, Record, is_partition, parse_process_list, to_string
+from .fields import STANDARD_LAYOUT, FieldLayout, Record, is_partition
 from .message_fields import IDENTITY_MEANINGS
 from .nested_clocks import spell_clocks
 from .sequence_fields import add_key_twin, has_record_mark, is_consumer_group, is_counter, is_log_position, is_offset
-from .times import SECONDS_PER_UNIT, parse_times, units_per_second
 from .vocabulary import MAX_SCANNED_LENGTH, MAX_WORD_LENGTH, Vocabulary, says_failure
 
 BATCH_SIZE = 50_000
 MAX_DEPTH = 3
-SPACE_TRANSLATION = {0xA0: " ", 0x202F: " ", 0x200B: "", 0xFEFF: ""}
 NO_OUTCOME = -1
 """In place of an `Outcome`, for a row that says nothing about success or failure."""
-JSON_OBJECT_MARK = '":'
-"""A string that has this may be a JSON object, whose keys must be sorted before it is compared."""
-STRING_LIST = pa.list_(pa.string())
 
 Converter = Callable[[pa.ChunkedArray], pa.ChunkedArray]
 
@@ -122,35 +125,6 @@ def _build_skipped_rows(lines: list[tuple[int, Skipped]], file: int, default: st
     return tables.events_from_columns(arrays, len(lines))
 
 
-def to_arrow_array(values: list[Any], meaning: str) -> pa.Array:
-    """Return the values of a field with this meaning as strings, or for destinations as lists of strings."""
-    if meaning == "destinations":
-        return pa.array([_parse_destinations(value) for value in values], STRING_LIST)
-    if meaning == "process":
-        values = [None if isinstance(value, dict | list) else value for value in values]
-    texts = [value if value is None or type(value) is str else to_string(value) for value in values]
-    try:
-        return pa.array(texts, pa.string())
-    except UnicodeEncodeError:
-        return pa.array([text and _normalise_unicode(text) for text in texts], pa.string())
-
-
-def _parse_destinations(value: Any) -> list[str | None] | None:
-    """Return the destination names in a value, None if it is empty, or [None] if it is unusable."""
-    if value is None or (isinstance(value, str) and value.strip().lower() in ("", "-", "n/a", "null", "none")):
-        return None
-    names = parse_process_list(value)
-    return [None] if names is None else [_normalise_unicode(name) for name in names]
-
-
-def _normalise_unicode(text: str) -> str:
-    """Return an encodable string with a single representation for each accent and space."""
-    if text.isascii():
-        return text
-    text = text.encode(errors="backslashreplace").decode().translate(SPACE_TRANSLATION)
-    return normalize("NFC", text) if len(text) <= tables.MAX_TEXT_LENGTH else text
-
-
 class _Columns(NamedTuple):
     """A table of a log's fields, whose columns are read by their meanings."""
 
@@ -170,11 +144,11 @@ class _Columns(NamedTuple):
 
     def read_times(self, meaning: str) -> pa.ChunkedArray:
         """Like `read`, as numbers."""
-        return self.read(meaning, lambda column: _to_times(column, self.layout.date_order))
+        return self.read(meaning, lambda column: to_times(column, self.layout.date_order))
 
     def read_named(self, names: Sequence[str], convert: Converter | None = None) -> pa.ChunkedArray:
         """Like `read`, for the fields with these names."""
-        convert = convert or _to_trimmed_strings
+        convert = convert or to_trimmed_strings
         columns = [convert(self.table[name]) for name in names if name in self.table.column_names]
         columns = [column for column in columns if column.null_count < len(column)]
         if not columns:
@@ -192,16 +166,16 @@ def normalise_table(
     # Read the main fields, and take each event's kind from its verb (`word`).
     fields = _Columns(_add_folder_fields(table, lines, layout), layout)
     word = fields.read("kind")
-    clock = fields.read("clock", lambda column: _to_trimmed_strings(spell_clocks(column)))
+    clock = fields.read("clock", lambda column: to_trimmed_strings(spell_clocks(column)))
     message = _read_positions(fields) if layout.has_sequence else fields.read("message")
-    kind = _to_kinds(word, layout.words)
+    kind = to_kinds(word, layout.words)
     has_id, has_clock = is_valid(message), is_valid(clock)
     if layout.has_sequence:  # a record without a verb is one that the consumer took
         kind[has_id & ~is_valid(word)] = DELIVER
     is_message = (kind > OTHER) & (kind != UNCLEAR)
     sender = fields.read("sender")
     time = fields.read_times("time")
-    destinations, has_bad_destinations = _drop_unusable_lists(fields.read("destinations", _to_destination_lists))
+    destinations, has_bad_destinations = drop_unusable_lists(fields.read("destinations", to_destination_lists))
     process = _read_processes(fields, is_message & (kind != SEND), sender, destinations)
     execution = pc.fill_null(fields.read("execution"), default)
     text = pc.utf8_slice_codeunits(fields.read("text"), 0, tables.MAX_TEXT_LENGTH)
@@ -399,7 +373,7 @@ def _read_keys(fields: _Columns, text: pa.ChunkedArray, topic: pa.ChunkedArray) 
     name = fields.layout.fields["key"][0]
     keys = fields.read("key")
     if fields.layout.has_sequence and isinstance(fields.layout.examples.get(name), dict):  # a key of several columns
-        keys = pa.chunked_array([[key and _sort_json_keys(key) for key in keys.to_pylist()]], pa.string())
+        keys = pa.chunked_array([[key and sort_json_keys(key) for key in keys.to_pylist()]], pa.string())
     if not fields.layout.sampled_fields("key") and text.null_count < len(text):  # it may be in "send m1 cart=7"
         literal = name.replace("\\", "")  # a backslash could end the quotation \Q...\E
         pattern = rf"(?:^|[\s,;(])\Q{literal}\E(?:=|: ?)(?P<key>[^\s,;)]+)"
@@ -418,7 +392,7 @@ def _read_keys(fields: _Columns, text: pa.ChunkedArray, topic: pa.ChunkedArray) 
 
 def _read_instances(fields: _Columns) -> pa.ChunkedArray | None:
     """Join all fields that name a replica, such as its host and its process id."""
-    parts = [_to_trimmed_strings(fields.table[name]) for name in fields.names("instance")]
+    parts = [to_trimmed_strings(fields.table[name]) for name in fields.names("instance")]
     return reduce(join_with_slash, parts) if parts else None
 
 
@@ -426,7 +400,7 @@ def _read_ends(fields: _Columns, time: pa.ChunkedArray) -> pa.ChunkedArray | Non
     """Return when each handler ended, from its end or else its duration."""
     ends = [fields.read_times("end")] if fields.has("end") else []
     if fields.has("duration"):
-        duration = _to_time_unit(fields.read_times("duration"), fields.layout.fields["duration"][0], time)
+        duration = to_time_unit(fields.read_times("duration"), fields.layout.fields["duration"][0], time)
         ends.append(pc.add(time, duration))
     return pc.coalesce(*ends) if ends else None
 
@@ -441,7 +415,7 @@ def _read_outcomes(fields: _Columns, is_failure_line: Array) -> Array:
     outcome = np.where(is_failure_line, np.int8(Outcome.FAILURE), np.int8(NO_OUTCOME))
     for meaning, worst in (("status", Outcome.FAILURE), ("possible_status", Outcome.UNCLEAR)):
         for name in (name for name in fields.names(meaning) if fields.table[name].null_count < len(outcome)):
-            values = _to_comparable_strings(fields.table[name])
+            values = to_comparable_strings(fields.table[name])
             distinct = pc.unique(values)
             words, indices = distinct.to_pylist(), pc.index_in(values, distinct).to_numpy()
             of_word = [min(read_outcome(name, word), worst) if word else NO_OUTCOME for word in words]
@@ -459,7 +433,7 @@ def _read_dispositions(fields: _Columns) -> pa.ChunkedArray | None:
         for name in filterfalse(has_known_outcomes, fields.layout.sampled_fields(meaning)):
             is_filled = name in fields.names(meaning) and fields.table[name].null_count < fields.table.num_rows
             missing = pa.chunked_array([pa.nulls(fields.table.num_rows, pa.string())])
-            values = pc.fill_null(_to_comparable_strings(fields.table[name]) if is_filled else missing, "")
+            values = pc.fill_null(to_comparable_strings(fields.table[name]) if is_filled else missing, "")
             entries = pc.binary_join_element_wise(f"{name}=", values, DISPOSITION_END, "")
             parts.append(pc.if_else(pc.match_substring_regex(values, build_success_pattern(name)), "", entries))
     if not parts:
@@ -481,139 +455,17 @@ def _join_named_values(fields: _Columns, meaning: str) -> pa.ChunkedArray | None
     """Join each row's values with their names, so that logs with different fields can be compared."""
     parts = []
     for name in fields.names(meaning):
-        values = _to_comparable_strings(fields.table[name])
+        values = to_comparable_strings(fields.table[name])
         if pc.any(pc.ends_with(values, ".0")).as_py():  # a spreadsheet or a JSON library may add it
             values = pc.replace_substring_regex(values, r"\.0$", "")
         if pc.any(pc.match_substring(values, JSON_OBJECT_MARK)).as_py():
-            values = pa.chunked_array([[text and _sort_json_keys(text) for text in values.to_pylist()]], pa.string())
+            values = pa.chunked_array([[text and sort_json_keys(text) for text in values.to_pylist()]], pa.string())
         label = "" if meaning == "message" else name  # two services may have different names for the id
         # \x1e and \x1f are ASCII's separators for records and units.
         parts.append(pc.fill_null(pc.binary_join_element_wise(f"\x1e{label}", values, "\x1f"), ""))
     return pc.binary_join_element_wise(*parts, "") if parts else None
 
 
-def _sort_json_keys(text: str) -> str:
-    """Return JSON in one spelling, since the keys of an object have no order. Other text stays as it is."""
-    if JSON_OBJECT_MARK in text:
-        with suppress(ValueError, RecursionError):
-            spelled = json.dumps(json.loads(text), sort_keys=True, ensure_ascii=False)
-            return spelled.encode(errors="backslashreplace").decode()
-    return text
-
-
-def _to_comparable_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
-    """Like `_to_trimmed_strings`, also for types that Arrow cannot cast, and with fractions spelled as in JSON."""
-    if not pa.types.is_floating(column.type):
-        with suppress(pa.ArrowInvalid, pa.ArrowNotImplementedError):
-            return _to_trimmed_strings(column)
-    return _to_trimmed_strings(pa.chunked_array([to_arrow_array(column.to_pylist(), "content")]))
-
-
-def _to_time_unit(durations: pa.ChunkedArray, name: str, times: pa.ChunkedArray) -> pa.ChunkedArray:
-    """Convert durations to the unit of `times`, if the name of their field ends in a unit, as `duration_ms` does."""
-    suffix = re.search(r"[mun]?s$", name.lower().rstrip(")]"))
-    per_second = units_per_second(pc.max(times).as_py() or 0)
-    return pc.multiply(durations, SECONDS_PER_UNIT[suffix[0]] * per_second) if suffix else durations
-
-
 def _keep_where(mask: Array, column: pa.ChunkedArray) -> pa.ChunkedArray:
     """Return the column with null in the other rows."""
     return column if np.all(mask | ~is_valid(column)) else pc.if_else(mask, column, None)
-
-
-def _to_trimmed_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
-    """Convert any column to strings without surrounding spaces. Empty strings become null."""
-    if pa.types.is_nested(column.type):
-        values = [dict(value) if value and pa.types.is_map(column.type) else value for value in column.to_pylist()]
-        known = [_drop_null_fields(value) for value in values]
-        column = pa.chunked_array([to_arrow_array(known, "text")])
-    if isinstance(column.type, pa.BaseExtensionType):  # such as a UUID
-        column = pa.chunked_array([to_arrow_array(column.to_pylist(), "text")])
-    if column.null_count == len(column) or pa.types.is_integer(column.type):
-        return column.cast(pa.string())
-    texts = _to_strings(column)
-    if all(map(_is_trimmed_ascii, texts.chunks)):
-        return texts
-    texts = pc.utf8_trim_whitespace(texts)
-    if not pc.all(pc.string_is_ascii(texts)).as_py():
-        normalised = [text and _normalise_unicode(text) for text in texts.to_pylist()]
-        texts = pa.chunked_array([pa.array(normalised, pa.string())])
-    return drop_empty_texts(texts)
-
-
-def _to_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
-    """Cast a column to strings, with whole numbers and bytes spelled as `to_string` does."""
-    kind = column.type
-    if pa.types.is_dictionary(kind):
-        return _to_strings(column.cast(kind.value_type))
-    if pa.types.is_decimal(kind):
-        return pc.replace_substring_regex(column.cast(pa.string()), r"^(0)E-\d+$|\.0+$", r"\1")
-    if pa.types.is_float64(kind):
-        is_whole = pc.and_(pc.equal(column, pc.floor(column)), pc.less(pc.abs(column), 2.0**53))
-        whole = pc.if_else(is_whole, column, None).cast(pa.int64())
-        return pc.coalesce(whole.cast(pa.string()), column.cast(pa.string()))
-    if pa.types.is_binary(kind) or pa.types.is_large_binary(kind) or pa.types.is_fixed_size_binary(kind):
-        column = column.cast(pa.binary())
-        if not pc.all(pc.match_substring_regex(column, "^[!-~][ -~]*$")).as_py():
-            distinct = pc.unique(column)
-            return pc.take(to_arrow_array(distinct.to_pylist(), "text"), pc.index_in(column, distinct))
-    return column.cast(pa.string())
-
-
-def _drop_null_fields(value: Any) -> Any:
-    """Drop the null fields of an object. Arrow gives each struct of a column all the fields that any of them has."""
-    if not isinstance(value, dict):
-        return value
-    return {name: part for name, part in value.items() if part is not None}
-
-
-def _is_trimmed_ascii(texts: pa.StringArray) -> bool:
-    """Return whether all strings are ASCII, are not empty, and have no outer space.
-
-    Arrow stores them one after another, with their offsets. Reading these is much quicker than trimming each string.
-    """
-    if texts.null_count == len(texts):
-        return True
-    _, offset_buffer, data = texts.buffers()
-    offsets = np.frombuffer(offset_buffer, np.int32, len(texts) + 1, 4 * texts.offset)
-    starts, ends = offsets[:-1], offsets[1:]
-    if texts.null_count:
-        has_text = is_valid(texts)
-        starts, ends = starts[has_text], ends[has_text]
-    if (starts == ends).any():
-        return False
-    codes = np.frombuffer(data, np.uint8)
-    outer = min(codes.take(starts).min(), codes.take(ends - 1).min())
-    return bool(outer > ord(" ") and codes[offsets[0] : offsets[-1]].max() < 128)
-
-
-def _to_times(column: pa.ChunkedArray, date_order: str | None) -> pa.ChunkedArray:
-    tests = (pa.types.is_integer, pa.types.is_floating, pa.types.is_timestamp)
-    return parse_times(column if any(test(column.type) for test in tests) else _to_trimmed_strings(column), date_order)
-
-
-def _to_destination_lists(column: pa.ChunkedArray) -> pa.ChunkedArray:
-    is_list = pa.types.is_list(column.type) or pa.types.is_large_list(column.type)
-    if is_list and not pa.types.is_nested(column.type.value_type):
-        return column.cast(STRING_LIST)
-    if pa.types.is_nested(column.type):
-        return pa.chunked_array([to_arrow_array(column.to_pylist(), "destinations")])
-    texts = _to_trimmed_strings(column)
-    distinct = pc.unique(texts)
-    return pc.take(to_arrow_array(distinct.to_pylist(), "destinations"), pc.index_in(texts, distinct))
-
-
-def _drop_unusable_lists(lists: pa.ChunkedArray) -> tuple[pa.ChunkedArray, Any]:
-    """Replace each list that contains a null by null. Return the column, and a mask of the replaced rows."""
-    is_bad, names = np.zeros(len(lists), bool), pc.list_flatten(lists)
-    if not names.null_count:
-        return lists, is_bad
-    is_bad[pc.list_parent_indices(lists).to_numpy()[~is_valid(names)]] = True
-    return lists.take(pa.array(np.arange(len(lists)), mask=is_bad)), is_bad
-
-
-def _to_kinds(column: pa.ChunkedArray, words: Vocabulary) -> Array:
-    """Return the kind that each verb means, as a NumPy array; UNCLEAR for an unknown or missing verb."""
-    distinct, indices = dictionary_encode(column)
-    kinds = [*map(words.kind, distinct.to_pylist()), None]  # a missing verb has the index -1
-    return np.array([UNCLEAR if k is None else k for k in kinds], np.int8)[indices]

@@ -14,7 +14,7 @@ import re
 import shutil
 import sys
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, field, replace
 from functools import reduce
@@ -237,9 +237,13 @@ def _detect_file(file: FoundFile, common: set[str], reading: ReadOptions) -> Log
         raise EnvironmentProblem(f"{path}: precede does not read this format; {advice}")
     form = detection.detect_format(path, reading)
     table, fields = find_table(path)
-    place = file.part or TablePart(table, {name: value for name, value in fields.items() if name not in common})
+    place = file.part or TablePart(table, _drop_fields(fields, common))
     has_fields = place.fields and (file.part or form.format != SPANS)
     return part_files.add_folder_fields(path, form, place, reading) if has_fields else form
+
+
+def _drop_fields(fields: part_files.Fields, names: Container[str]) -> part_files.Fields:
+    return {name: value for name, value in fields.items() if name not in names}
 
 
 def _detect_table(
@@ -259,7 +263,7 @@ def _detect_table(
         first = next(iter(shapes))
         if form := forms[shapes[first]]:
             own = part_files.find_contradicted_fields(first, form, fields[first])
-            fields = {path: {name: one[name] for name in one if name not in own} for path, one in fields.items()}
+            fields = {path: _drop_fields(one, own) for path, one in fields.items()}
     records: list[Record] = []
     count = SAMPLE_LINES // min(len(shapes) or 1, part_files.MIN_SAMPLED_PARTS)
     for index, path in enumerate(part_files.order_for_sampling(shapes, fields)):

@@ -78,12 +78,16 @@ class Misfit(NamedTuple):
 
 def measure_misfit(files: Sequence[list[float | None]]) -> Misfit:
     """Rate an order of day and month by the times that it gives to the lines of each file."""
-    known = [[time for time in times if time is not None] for times in files]
+    known = list(map(_drop_unparsed, files))
     falling = [times for times in known if times != sorted(times)]
     unsorted = [times for times in falling if times != sorted(times, reverse=True)]
     every = [time for times in known for time in times]
     span = max(every, default=0) - min(every, default=0)
     return Misfit(sum(map(len, files)) - len(every), len(unsorted), len(falling), span)
+
+
+def _drop_unparsed(times: list[float | None]) -> list[float]:
+    return [time for time in times if time is not None]
 
 
 def _parse_time(text: str, date_order: str, thousands: str) -> float | None:
