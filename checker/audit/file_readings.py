@@ -46,6 +46,8 @@ from .totals import Totals
 
 MAX_OVERLAP = 0.05
 """The share of their time by which rotated files may overlap, since threads and machines log a little out of turn."""
+TRIAL_PARTITIONS = 16
+"""On Spark, one task checks a further reading of up to so many partitions. Dividing it costs several times more."""
 RowBatches = Iterator[list[dict[str, Any]]]
 """Batches of `PARTS` rows."""
 Period = tuple[float, float]
@@ -75,8 +77,8 @@ class _Reading(NamedTuple):
 
     def try_out(self) -> AuditOutcome:
         """Return the outcome, without what only a report needs. Its `doubts` are the codes of its problems."""
-        # Joined files may just exceed the size from which Spark divides an execution, which costs several times more.
-        options = self.options._replace(diagrams=0, is_stored=False, needs_costs=False, whole_partitions=4)
+        options = self.options._replace(diagrams=0, is_stored=False, needs_costs=False)
+        options = options._replace(whole_partitions=TRIAL_PARTITIONS)
         outcome = AuditOutcome()
         totals = Totals(outcome, max_traces=0)
         for row in chain.from_iterable(self.events.audit(self.joined, options, set())):
