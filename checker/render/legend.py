@@ -6,7 +6,6 @@ from precede.checker.core.property_records import RECORDS
 from precede.checker.core.trace.data import TLA_SOURCE, Trace
 from precede.checker.core.trace.values import printable
 from . import marks
-from .elements import Bar
 from .layout import MARGIN, Layout
 from .style import OFFENDER, ORDINARY, OVERTAKEN, SIGNAL, TEXT_COLOUR, Role, arrow_head, violation_position
 from .svg import Attributes, average_char_width, element, line, text
@@ -57,11 +56,11 @@ def _legend_entries(trace: Trace, layout: Layout) -> list[Entry]:
         (marks.step_mark(shape, SYMBOL_X, 0), words) for shape, words in _STEP_CAPTIONS.items() if shape in shapes
     ]
     if any(not bar.is_held for bar in layout.bars):
-        entries.append((_sample_bar(is_held=False), "has arrived and waits for its delivery condition"))
+        entries.append((_sample_bar("wait"), "has arrived and waits for its delivery condition"))
     if any(bar.released is not None for bar in layout.bars):
-        entries.append(([marks.ready_bar(2, 38, -7, ORDINARY)], "no longer has to wait"))
+        entries.append((_sample_bar(), "no longer has to wait"))
     if any(bar.is_held for bar in layout.bars):
-        entries.append((_sample_bar(is_held=True), "has been taken, but is not yet delivered"))
+        entries.append((_sample_bar("held"), "has been taken, but is not yet delivered"))
     if "duplicate" in kinds:
         entries.append((marks.duplicate_mark(SYMBOL_X, 0), "a packet is duplicated"))
     if any(a.lost is not None and not a.inferred for a in arrows) and "lose" in kinds:
@@ -111,11 +110,8 @@ def _violation_entries(trace: Trace) -> list[Entry]:
     return entries
 
 
-def _sample_bar(is_held: bool) -> list[str]:
-    """Draw the hatched body of a bar for the legend, without its tie to a process and its label."""
-    bar = Bar(message=None, process=0, since=0, until=None, is_held=is_held)
-    *_ties, body, _label = marks.wait_bar(2, 38, -7, -7, bar, ORDINARY, "")
-    return [body]
+def _sample_bar(hatching: str = "") -> list[str]:
+    return [marks.bar_body(2, 38, -7, ORDINARY, hatching)]
 
 
 def _sample_arrow(role: Role, dashes: str = "", hollow: bool = False) -> list[str]:

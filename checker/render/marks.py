@@ -105,25 +105,21 @@ def wait_bar(
 ) -> list[str]:
     """Draw a hatched bar for a waiting packet or a held message, below the process's line and joined to it at both
     ends. It is plain from x = `ready_from` on. A cross at its end shows that the waiting packet is lost."""
-    kind = "held" if bar.is_held else "wait"
-    body = element(
-        "rect", x=x1, y=y, width=x2 - x1, height=BAR_HEIGHT, rx=3,
-        fill=f"url(#{kind}-{role.id})", stroke=role.colour, stroke_width=1,
-    )  # fmt: skip
+    body = bar_body(x1, x2, y, role, "held" if bar.is_held else "wait")
     ties = [line(x1 + 0.5, process_y, x1 + 0.5, y + 3, stroke=role.colour, stroke_width=1.2)]
     if bar.until is not None and not bar.is_lost:
         ties.append(line(x2 - 0.5, process_y, x2 - 0.5, y + 3, stroke=role.colour, stroke_width=1.2))
     ink = ink_colour(role)
     label = text(x1 + 5, y + BAR_HEIGHT - 3.5, name, font_size=10.5, font_weight="600", fill=ink, halo=4)
-    ready = [] if ready_from is None else [ready_bar(ready_from, x2, y, role)]
+    ready = [] if ready_from is None else [bar_body(ready_from, x2, y, role)]
     return [*ties, body, *ready, *(lost_mark(x2, y + BAR_HEIGHT / 2) if bar.is_lost else ()), label]
 
 
-def ready_bar(x1: float, x2: float, y: float, role: Role) -> str:
-    """Draw the plain part of a bar, in which its packet no longer has to wait."""
+def bar_body(x1: float, x2: float, y: float, role: Role, hatching: str = "") -> str:
+    """Draw a bar with the hatching "wait" or "held"; without one, the part in which a packet no longer has to wait."""
     return element(
         "rect", x=x1, y=y, width=x2 - x1, height=BAR_HEIGHT, rx=3,
-        fill="#ffffff", stroke=role.colour, stroke_width=1,
+        fill=f"url(#{hatching}-{role.id})" if hatching else "#ffffff", stroke=role.colour, stroke_width=1,
     )  # fmt: skip
 
 

@@ -24,13 +24,12 @@ from precede.checker.core.result import (
     ReceiveEvent,
     SendEvent,
 )
-from precede.checker.core.scenario import parse_scenario
 from precede.checker.core.semantics.system import FAULT_KINDS
 from precede.checker.core.trace import Trace, record_trace
 from precede.checker.core.trace.data import MAX_STEPS
 from precede.checker.core.trace.fields import JsonFields, TraceFormatError
 from precede.checker.core.trace.parser import parse_trace
-from precede.checker.core.trace.replay import load_trace_model, replay
+from precede.checker.core.trace.replay import load_trace_model, replay, start_run
 from precede.checker.core.trace.values import printable
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import read_text
@@ -86,11 +85,7 @@ def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Tra
         )
     except TraceFormatError as error:
         raise EnvironmentProblem(f"not an ITF trace of precede: {error}") from None
-    loaded = load_trace_model(metadata, model)
-    scenario = None
-    if metadata.scenario is not None:
-        name, text = metadata.scenario
-        scenario = parse_scenario(text, printable(name))
+    calls = ModelCalls(load_trace_model(metadata, model), metadata.bounds)
     stated, counterexample = metadata.violation, None
     if stated is not None:
         counterexample = Counterexample(
@@ -98,8 +93,8 @@ def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Tra
         )
     has_class_names = '"class": ' in json.dumps(itf["states"])  # older files lack them, and so must the replay
     trace = record_trace(
-        ModelCalls(loaded, metadata.bounds), metadata.bounds, schedule, property=stated.property if stated else None,
-        witness=counterexample, scenario=scenario, source=metadata.source,
+        calls, metadata.bounds, schedule, property=stated.property if stated else None,
+        witness=counterexample, scenario=start_run(metadata, calls).scenario, source=metadata.source,
         classes=None if has_class_names else frozenset(),
     )  # fmt: skip
     if stated is not None and stated.step is not None and trace.violation is not None:

@@ -13,7 +13,7 @@ from typing import Any
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.semantics import Run
 from precede.checker.core.tla_specs import SPEC_MODULES, require_expressible
-from precede.checker.core.trace.data import Trace, TracePacket
+from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.replay import load_trace_model
 from precede.checker.core.trace.values import Value as Encoded
 from precede.checker.core.trace.values import printable, unwrap_list
@@ -79,33 +79,25 @@ def _to_ascii(text: str) -> str:
 
 
 class _ValueCache:
-    """Converts the states and packets of one trace to TLA+ values, each only once."""
+    """Converts the states and headers of one trace to TLA+ values, each only once."""
 
     def __init__(self) -> None:
         self._known: dict[int, Value] = {}
-        self._packets: dict[int, Value] = {}
 
-    def state(self, encoded: Encoded) -> Value:
-        """Return a process state as a TLA+ value. It is cached by identity, as the trace keeps it alive."""
+    def convert(self, encoded: Encoded) -> Value:
+        """Return a TLA+ value. It is cached by identity, as the trace keeps it alive."""
         if id(encoded) not in self._known:
             self._known[id(encoded)] = _to_tla_value(encoded)
         return self._known[id(encoded)]
-
-    def packet(self, packet: TracePacket) -> Value:
-        """Return a packet as the tuple (sender, destination, message, control information)."""
-        if packet.number not in self._packets:
-            message = packet.message or "signal"
-            self._packets[packet.number] = packet.sender, packet.to, message, _to_tla_value(packet.control)
-        return self._packets[packet.number]
 
 
 def _encode_state(state: GlobalState, values: _ValueCache) -> Function:
     return record(
         step=state.number,
         action="initial state" if state.step is None else _header_safe(state.step.label),
-        states=tuple(map(values.state, state.states)),
+        states=tuple(map(values.convert, state.states)),
         delivered=frozenset(state.delivered),
-        transit=frozenset(map(values.packet, state.in_transit)),
+        transit=frozenset((p.sender, p.to, p.message or "signal", values.convert(p.control)) for p in state.in_transit),
     )
 
 

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, cast
 
@@ -26,6 +25,7 @@ from precede.checker.core.trace.data import MAX_STEPS
 from precede.checker.core.trace.replay import replay
 from precede.checker.support.errors import EnvironmentProblem, SpecificationError
 from precede.checker.support.files import read_text
+from precede.checker.tlc.common.output import TlcOutput
 from precede.checker.tlc.common.values import Function, Value
 from precede.checker.tlc.cross_check.configuration import formula_to_property, require_specification
 from precede.checker.tlc.cross_check.mapping import TlaState
@@ -38,15 +38,6 @@ JSON_START = re.compile(r'\s*(?:\{\s*["}]|\[\s*[\[\]{"])')
 """The start of a JSON object or array. A bracket alone does not suffice, since a log may begin with "[INFO]"."""
 
 
-@dataclass(frozen=True)
-class TlcTrace:
-    """A counterexample of a specification."""
-
-    states: list[TlaState]
-    violated: str | None  # the name of the violated formula, if it is given
-    loop: int | None  # the index, from 0, of the state that a lasso returns to
-
-
 def import_trace(file: Path, model: str | None, build_problem: Callable[[], Problem]) -> Trace | TlaTrace:
     """Read an ITF file, TLC's output or TLC's JSON dump. With a `model`, the Python model replays the run.
 
@@ -54,9 +45,8 @@ def import_trace(file: Path, model: str | None, build_problem: Callable[[], Prob
     """
     name = file.name.partition(".")[0]
     if not JSON_START.match(read_text(file, "trace", MAX_FILE_BYTES)):
-        if model is None:
-            return trace_from_output(*read_output(file))
-        return _replay_in_model(read_tlc(file), build_problem(), "TLC")
+        output, module = read_output(file)
+        return trace_from_output(output, module) if model is None else _replay_output(file, output, build_problem)
     dump = read_json(file)
     if (dumped_states := parse_dump(dump)) is not None:
         if model is None:
@@ -69,12 +59,8 @@ def import_trace(file: Path, model: str | None, build_problem: Callable[[], Prob
     if model is None:
         return trace_from_itf(itf, name)
     states, loop = parse_spec_states(itf)
-    return _replay_in_model(TlcTrace(states, violated=None, loop=loop), build_problem(), "ITF")
-
-
-def _replay_in_model(run: TlcTrace, problem: Problem, source: str) -> Trace:
-    property = None if run.violated is None else formula_to_property(run.violated)
-    return trace_from_states(problem.calls, problem.bounds, run.states, loop=run.loop, property=property, source=source)
+    problem = build_problem()
+    return trace_from_states(problem.calls, problem.bounds, states, loop=loop, source="ITF")
 
 
 def trace_from_states(
@@ -107,14 +93,14 @@ def trace_from_states(
     return trace
 
 
-def read_tlc(path: Path) -> TlcTrace:
-    """Return the counterexample in a file of TLC's output. Raises EnvironmentProblem."""
-    output, _ = read_output(path)
+def _replay_output(path: Path, output: TlcOutput, build_problem: Callable[[], Problem]) -> Trace:
+    """Return the model's run for the counterexample in a file of TLC's output. Raises EnvironmentProblem."""
     if len(output.trace) > MAX_STEPS + 1:
         raise EnvironmentProblem(f"{path}: {len(output.trace)} states are too many for a trace")
     back_to = len(output.trace) if output.stutters else output.back_to
-    loop = None if back_to is None else back_to - 1
-    return TlcTrace(output.trace, output.violated or None, loop)
+    problem, loop = build_problem(), None if back_to is None else back_to - 1
+    property = formula_to_property(output.violated) if output.violated else None
+    return trace_from_states(problem.calls, problem.bounds, output.trace, loop=loop, property=property, source="TLC")
 
 
 def parse_dump(dump: object) -> list[dict[str, Any]] | None:

@@ -50,7 +50,7 @@ class Pool:
 
         A signal also has its kind, and the messages that it carries as a batch.
         """
-        message, control = _optional_name(packet.message), self.intern(packet.control)
+        message, control = packet.message and format_message_id(packet.message), self.intern(packet.control)
         entry: list[Any] = [message, packet.sender, packet.to, control, packet.units, packet.bytes]
         if message is None:
             entry += stated_kind(packet.control), list(map(format_message_id, packet.carries))
@@ -69,7 +69,7 @@ class Pool:
             "label": step.label,
             "kind": step.kind,
             "process": step.process,
-            "message": _optional_name(step.id),
+            "message": step.id and format_message_id(step.id),
             "dests": sorted(step.message.dests) if step.is_send and step.message else None,
             "called": step.called or None,  # the model's name for the step
             "alternative": step.alternative or None,
@@ -99,8 +99,8 @@ def encode_violation(property: str, violation: Violation | Counterexample) -> di
         "property": property,
         "explanation": clarify_quiescence(violation.explanation),
         "process": violation.process,
-        "message": _optional_name(violation.message),
-        "before": _optional_name(violation.before),
+        "message": violation.message and format_message_id(violation.message),
+        "before": violation.before and format_message_id(violation.before),
     }
 
 
@@ -180,7 +180,3 @@ def _list_dependencies(step: StepTaken, recorded: TraceStep) -> list[str] | None
     """Return the messages that must precede the one that a step sends, under semantic order; None for other steps."""
     sent = next((transit.sent for transit in step.transmitted if transit.message == recorded.id), None)
     return list(map(format_message_id, sorted(sent.must_precede()))) if sent and recorded.is_send else None
-
-
-def _optional_name(message: MessageId | None) -> str | None:
-    return None if message is None else format_message_id(message)

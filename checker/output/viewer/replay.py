@@ -13,7 +13,6 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.properties import UserProperty, select_properties
 from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY, MINIMALITY, RECORDS
 from precede.checker.core.result import Counterexample
-from precede.checker.core.scenario import parse_scenario
 from precede.checker.core.semantics import Run, StepTaken, Transit
 from precede.checker.core.semantics.explanations import explain_violation
 from precede.checker.core.semantics.local_steps import LocalState
@@ -21,7 +20,7 @@ from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES, 
 from precede.checker.core.trace.data import Trace, TracePacket
 from precede.checker.core.trace.lifetimes import update_in_transit
 from precede.checker.core.trace.recorder import record_step
-from precede.checker.core.trace.replay import load_trace_model
+from precede.checker.core.trace.replay import load_trace_model, start_run
 from precede.checker.core.trace.step_differences import describe_step_difference
 from precede.checker.core.trace.values import encode, is_same_value, printable
 from precede.checker.papers.properties import CLAIMS
@@ -84,11 +83,7 @@ def replay_trace(trace: Trace, model: ModelSource = None, pool: Pool | None = No
         return ReplayFailure("the run is not of a built-in model (name a Python model with --model)")
     try:
         loaded = model if isinstance(model, LoadedModel) else load_trace_model(trace, model)
-        scenario = None
-        if trace.scenario is not None:
-            name, text = trace.scenario
-            scenario = parse_scenario(text, printable(name))
-        run = Run(TracedCalls(loaded, trace.bounds), trace.bounds, scenario)
+        run = start_run(trace, TracedCalls(loaded, trace.bounds))
         return _Replayer(trace, run, pool or Pool()).replay()
     except PrecedeError as error:
         return ReplayFailure(f"the model could not replay this run: {printable(str(error))}")

@@ -19,8 +19,8 @@ from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.core.trace import read_trace, record_trace, write_trace
 from precede.checker.core.trace.replay import load_trace_model
+from precede.checker.output.interchange.from_tlc import read_output
 from precede.checker.output.interchange.tla import to_tla
-from precede.checker.output.interchange.trace_import import read_tlc
 from precede.checker.support.errors import UsageError
 from precede.checker.support.java import find_jar, find_java
 from precede.checker.tlc.common.values import Function, format_value
@@ -48,7 +48,7 @@ def test_a_printed_tlc_counterexample_is_imported_as_the_same_trace(name, tmp_pa
     calls = ModelCalls(load_trace_model(trace), trace.bounds)
     file = tmp_path / "tlc.txt"
     file.write_text(format_as_tlc(tla_states(calls, trace.bounds, trace.schedule)))
-    assert read_tlc(file).violated == "CausalOrder"
+    assert read_output(file)[0].violated == "CausalOrder"
     readings = [part for id, letter in trace.readings.items() for part in ("--reading", f"{id}{letter}")]
     out = tmp_path / "out.json"
     sizes = ["--processes", str(trace.bounds.processes), "--sends", str(trace.bounds.sends)]

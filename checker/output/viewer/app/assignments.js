@@ -7,7 +7,7 @@ import { link } from "./widgets.js";
 // The `part` with which `render` makes the parts of a value selectable; undefined if the run has no assignments.
 // `owner` is { process } for a state, or { packet } for a header.
 export function selectable(run, view, goTo, owner, value) {
-  if (!run.pane?.assignments || (run.branch.length && view.step > run.branch[0])) return undefined;
+  if (!run.pane?.assignments || !run.isRecorded(view.step)) return undefined;
   const keys = (run.keyNames ??= new Map(run.pane.keys.map(([key, name]) => [JSON.stringify(key), name])));
   const asked = view.place?.origin;
   return {

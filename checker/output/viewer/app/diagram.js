@@ -218,7 +218,7 @@ export class Diagram {
 
   // Where a packet on its way is duplicated.
   twice(step) {
-    const [x, y] = this.layout.onWay(this.layout.packet(step.taken), this.run.steps.indexOf(step) + 1);
+    const [x, y] = this.layout.onWay(this.run.packets[step.taken - 1], this.run.steps.indexOf(step) + 1);
     return [svg("circle", { cx: x, cy: y, r: 8, class: "mark hollow fault" }), svg("text", { x, y: y + 4, "text-anchor": "middle", class: "digit fault" }, "2")];
   }
 

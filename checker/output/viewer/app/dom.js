@@ -26,8 +26,5 @@ function filled(element, attributes, children) {
     else if (name === "place") for (const [key, size] of Object.entries(value)) element.style.setProperty(key, size);
     else element.setAttribute(name, value === true ? "" : String(value));
   }
-  for (const child of children.flat(Infinity)) {
-    if (child !== null && child !== undefined && child !== false) element.append(child);
-  }
-  return element;
+  return replace(element, children);
 }

@@ -67,7 +67,7 @@ export class Layout {
 
   start(packet) {
     if (packet.copiedFrom === null) return [this.x(packet.sent || 0.4) + (packet.startShift ?? 0), this.y(packet.sender)];
-    return this.onWay(this.packet(packet.copiedFrom), packet.sent);
+    return this.onWay(this.run.packets[packet.copiedFrom - 1], packet.sent);
   }
 
   // Where a packet reaches its process's line, or is lost, or, beyond the end, is still in transit.
@@ -116,10 +116,6 @@ export class Layout {
   offLines(y, { sender, to }) {
     const row = this.rows.find((one, i) => i + 1 !== sender && i + 1 !== to && Math.abs(one - y) < CLEAR);
     return row === undefined ? y : row + (Math.sign(y - row) || Math.sign(to - sender)) * CLEAR;
-  }
-
-  packet(number) {
-    return this.run.packets[number - 1];
   }
 
   edges(bar) {

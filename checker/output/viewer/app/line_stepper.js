@@ -25,7 +25,7 @@ export function findMove(run, step, at, move) {
     const next = moveFrom(moments, at.moment, move);
     if (moments[next]) return atMoment(run.pane, at.section, next);
   }
-  const isOpen = (section) => section.moments.length > 0 && (!run.branch.length || section.step <= run.branch[0]);
+  const isOpen = (section) => section.moments.length > 0 && run.isRecorded(section.step);
   if (move === "back") {
     const index = sections.findLastIndex((section, i) => isOpen(section) && (at ? i < at.section : section.step < step));
     return index < 0 ? null : atMoment(run.pane, index, sections[index].moments.length - 1);

@@ -13,8 +13,7 @@ export function shortName(run, message, kind) {
 
 // A short form of each name. Names that would look alike keep the part in which they differ, as in render/svg.py.
 export function shortenNames(names) {
-  const alike = new Map();
-  for (const name of new Set(names)) alike.set(withoutMiddle(name), [...(alike.get(withoutMiddle(name)) ?? []), name]);
+  const alike = Map.groupBy(new Set(names), withoutMiddle);
   return new Map([...alike].flatMap(([short, group]) => {
     const start = Math.max([...group[0], ""].findIndex((_, i) => group.some((name) => name[i] !== group[0][i])) - 2, 4);
     const forms = group.length === 1 ? [short] : group.map((name) => `${name.slice(0, 4)}…${name.slice(start, start + 8)}…${name.slice(-4)}`);

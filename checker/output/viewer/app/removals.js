@@ -6,16 +6,14 @@ import { listed } from "./sentences.js";
 import { nameOfPath, notation, same, show } from "./values.js";
 import { codeOf, link, note } from "./widgets.js";
 
-const isRecorded = (run, step) => !run.branch.length || step <= run.branch[0];
-
 export function removalsAt(run, step) {
-  return ((isRecorded(run, step) && run.removals?.[step]) || []).map((index) => run.values[index]);
+  return ((run.isRecorded(step) && run.removals?.[step]) || []).map((index) => run.values[index]);
 }
 
 // `isStruckOut`: a state shows an entry as removed in this step.
 export function removalPanel(run, step, goTo, isStruckOut) {
   const rows = removalsAt(run, step).map((removal) => html("li", { tabindex: "-1" }, describeRemoval(run, step, removal, goTo)));
-  const removes = isStruckOut || (isRecorded(run, step) && run.removals?.[step]);
+  const removes = isStruckOut || (run.isRecorded(step) && run.removals?.[step]);
   const obstacle = removes && !rows.length && !run.compared && findObstacle(run, step);
   if (obstacle) return [html("h2", {}, "Removed entries"), note(`The page cannot say why this step removes them, because ${obstacle}.`)];
   rows.push(...describeOwnEntry(run, step));
@@ -34,7 +32,7 @@ function describeOwnEntry(run, step) {
 // Why the removals of a step are not explained.
 function findObstacle(run, step) {
   if (run.isOfProgram) return "precede does not see the lines of a program";
-  if (!isRecorded(run, step)) return "the step is not in the recorded run";
+  if (!run.isRecorded(step)) return "the step is not in the recorded run";
   return run.notExecuted ?? (run.removals?.[step] && "it has room to explain only the later steps of so long a run");
 }
 

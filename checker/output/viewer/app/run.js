@@ -6,9 +6,30 @@ import { showContents } from "./values.js";
 
 export const HUES = 8;
 
+// What the run of a model has in common with that of a TLA+ specification (tla_run.js).
+export class BaseRun {
+  // What is known after so many steps.
+  at(step) {
+    return step === 0 ? this.atStart : this.steps[step - 1];
+  }
+
+  who(process) {
+    return this.names.processes[process - 1] ?? `process ${process}`;
+  }
+
+  isViolated(step) {
+    return Boolean(this.violation) && step >= this.violation.step;
+  }
+
+  isRecorded(step) {
+    return !this.branch.length || step <= this.branch[0];
+  }
+}
+
 // A document stores each value once, in `values`, and refers to it by index. Processes, steps and packets count from 1.
-export class Run {
+export class Run extends BaseRun {
   constructor(source, branch = []) {
+    super();
     Object.assign(this, source, { source, branch, steps: [], packets: [], sends: new Map(), deliveries: new Map(), inTransit: new Set() });
     this.shortNames = shortenNames(Object.values(this.names.messages));
     this.clocks = Array.from({ length: this.processes + 1 }, () => new Array(this.processes + 1).fill(0));
@@ -28,11 +49,6 @@ export class Run {
     return this.branch.length ? this.steps.length : lastStepOf(this.source);
   }
 
-  // What is known after so many steps.
-  at(step) {
-    return step === 0 ? this.atStart : this.steps[step - 1];
-  }
-
   // A signal (message null) is named by its kind, if that is known.
   name(message, kind) {
     return message ? this.names.messages[message] ?? message : kind ?? "a signal";
@@ -50,17 +66,9 @@ export class Run {
     return showContents(this.values[control], this.kindOf(content));
   }
 
-  who(process) {
-    return this.names.processes[process - 1] ?? `process ${process}`;
-  }
-
   // The colour of a message, by the name that the style sheets use: the number of a hue, or "signal".
   ink(message) {
     return message ? String(this.hues.get(message) ?? this.hues.size % HUES) : "signal";
-  }
-
-  isViolated(step) {
-    return Boolean(this.violation) && step >= this.violation.step;
   }
 
   isDelivered(message, process, step) {
@@ -88,7 +96,7 @@ export class Run {
   choices(step) {
     const edges = this.graph?.nodes[this.at(step).node][3];
     if (!edges) return null;
-    const isRecorded = !this.branch.length || step <= this.branch[0];
+    const isRecorded = this.isRecorded(step);
     const prefix = isRecorded ? [step] : this.branch.slice(0, step - this.branch[0] + 1);
     return edges.map(([move, node, ...wrong], index) => {
       const [, broken, outlook] = this.graph.nodes[node];

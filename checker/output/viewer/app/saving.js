@@ -48,7 +48,7 @@ export function savePng(element, name) {
   image.src = address;
 }
 
-function download(blob, name) {
+export function download(blob, name) {
   const link = document.createElement("a");
   link.href = URL.createObjectURL(blob);
   link.download = name;

@@ -45,7 +45,7 @@ export function showSource(run, view, goTo, lead) {
   const { step, place } = view;
   sourceCard.hidden = !pane?.files.length;
   if (sourceCard.hidden) return;
-  const isRecorded = !run.branch.length || step <= run.branch[0];
+  const isRecorded = run.isRecorded(step);
   const sections = isRecorded ? pane.sections.filter((section) => section.step === step) : [];
   const marks = run.branch.length ? [] : pane.marks;
   // Unless the reader has chosen, the pane goes to the first line of this step that is marked, or else that ran.

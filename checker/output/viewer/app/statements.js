@@ -5,11 +5,7 @@ import { chip, codeOf, fold, note } from "./widgets.js";
 
 // `ran` holds [label, whether it changed its variable, lines of Python]. "RCV(4) loop 1" is a part of "RCV(4)".
 export function statementList(run, ran, kind = "") {
-  const steps = new Map();
-  for (const one of ran) {
-    const label = one[0].split(" ")[0];
-    steps.set(label, [...(steps.get(label) ?? []), one]);
-  }
+  const steps = Map.groupBy(ran, ([label]) => label.split(" ")[0]);
   return html("ol", { class: `statements ${kind}` }, [...steps].map(([label, parts]) => {
     const python = parts.flatMap(([, , lines]) => lines.map((line) => codeOf(line)));
     const idle = parts.every(([, changed]) => changed === false) && [" ", chip("muted", "no change")];

@@ -2,6 +2,7 @@
 
 import { change, open, step } from "./app.js";
 import { classes, html } from "./dom.js";
+import { download } from "./saving.js";
 
 const TOKEN = new URLSearchParams(location.search).get("token");
 const branches = [];
@@ -66,10 +67,7 @@ function branch({ path, labels }) {
 
 async function save(what, name) {
   try {
-    const blob = new Blob([await ask(what, now.path)], { type: "text/plain" });
-    const link = html("a", { href: URL.createObjectURL(blob), download: name });
-    link.click();
-    setTimeout(() => URL.revokeObjectURL(link.href), 10000);
+    download(new Blob([await ask(what, now.path)], { type: "text/plain" }), name);
     said = null;
   } catch (error) {
     said = error.message;

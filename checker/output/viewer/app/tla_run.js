@@ -2,10 +2,11 @@
 
 import { MOST_SQUARES, SQUARES } from "./layout.js";
 import { placeInSlots, shortenNames } from "./parts.js";
-import { HUES } from "./run.js";
+import { BaseRun, HUES } from "./run.js";
 
-export class TlaRun {
+export class TlaRun extends BaseRun {
   constructor(source) {
+    super();
     Object.assign(this, source, { source, branch: [], bars: [], names: { processes: source.processNames } });
     this.initial = source.processNames;
     this.atStart = {};
@@ -55,24 +56,12 @@ export class TlaRun {
     return [{ ...receipt, isNamedLeft: true }, { ...send, shift, isNamedLeft: false }];
   }
 
-  at(step) {
-    return step === 0 ? this.atStart : this.steps[step - 1];
-  }
-
   name(message) {
     return this.labels.get(message);
   }
 
-  who(process) {
-    return this.names.processes[process - 1];
-  }
-
   ink(message) {
     return message ? String(this.hues.get(message)) : "plain";
-  }
-
-  isViolated(step) {
-    return Boolean(this.violation) && step >= this.violation.step;
   }
 
   // The index of each variable's value after so many steps.
