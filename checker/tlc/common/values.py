@@ -13,9 +13,9 @@ TLC's syntax and the Python types:
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from itertools import accumulate
 from typing import Any
 
@@ -51,6 +51,11 @@ class Function:
             if key == argument:
                 return value
         raise KeyError(argument)
+
+    @cached_property
+    def sorted_pairs(self) -> list[tuple[Value, Value]]:
+        """The pairs in a fixed order. Sorting formats each argument, which may be a whole message."""
+        return sorted(self.pairs, key=lambda pair: natural_order(format_value(pair[0])))
 
 
 @dataclass(frozen=True)
@@ -183,8 +188,17 @@ def is_record(value: Value) -> bool:
 def list_pairs(value: Value) -> list[tuple[Value, Value]]:
     """Return the arguments and values of a function, record or sequence in a fixed order; none for other values."""
     if isinstance(value, Function):
-        return sorted(value.pairs, key=lambda pair: natural_order(format_value(pair[0])))
+        return list(value.sorted_pairs)
     return list(enumerate(value, 1)) if isinstance(value, tuple) else []
+
+
+def map_leaves(value: Value, convert: Callable[[Value], Value]) -> Value:
+    """Return the value with each part converted that is no set, tuple or function."""
+    if isinstance(value, Function):
+        return Function(map_leaves(value.pairs, convert))
+    if type(value) in (tuple, frozenset):
+        return type(value)(map_leaves(part, convert) for part in value)
+    return convert(value)
 
 
 def _parse_at(tokens: list[str], index: int) -> tuple[Value, int]:

@@ -19,12 +19,11 @@ from typing import NamedTuple
 
 from ..common.config_file import ConfigFile
 from .pluscal_map import ALGORITHM
-from .syntax_tree import CONJUNCTIONS, DEFINITION, DISJUNCTIONS, Level, Node, Span, SyntaxTree, read_node
+from .syntax_tree import CONJUNCTIONS, DEFINITION, DISJUNCTIONS, EXISTS, Level, Node, Span, SyntaxTree, read_node
 from .workspace import Workspace
 
 WRAPPERS = ("LetInNode", "LabelNode", "SubstInNode")
 """The nodes that only surround a formula: LET, a label, and the substitutions of an INSTANCE."""
-EXISTS = "$BoundedExists"
 PLUSCAL_PROCESS = re.compile(r"\bprocess\b\s*\(?\s*(\w+)\s*(?:=|\\in\b)")
 
 

@@ -23,6 +23,8 @@ PROPERTIES = ("INVARIANT", "PROPERTY", "_POSSIBLE")
 CONSTRAINTS = ("CONSTRAINT", "ACTION_CONSTRAINT")
 REDUCTIONS = ("VIEW", "SYMMETRY")
 """The keywords with which TLC takes several states for one."""
+ASSERT = ("TLC", "Assert")
+"""The module and the name of the operator with which a specification states an assertion."""
 
 Expand = Callable[[Node], list[Node]]
 """Returns the expressions with which a walk goes on after a node."""
@@ -56,8 +58,11 @@ class CheckedFormulas:
 
     def roots(self, *keywords: str) -> list[Node]:
         """Return the expressions that the configuration names after these keywords."""
-        names = (name for keyword in keywords for name in self.config.names(keyword))
-        return [node for name in names if name in self.tree.symbols for node in self.meanings(self.tree.symbols[name])]
+        return [node for keyword in keywords for name in self.config.names(keyword) for node in self.find_bodies(name)]
+
+    def find_bodies(self, name: str) -> list[Node]:
+        """Return what a name of the root module stands for; nothing if there is no such name."""
+        return self.meanings(self.tree.symbols[name]) if name in self.tree.symbols else []
 
     @cached_property
     def checked(self) -> list[Node]:
@@ -86,17 +91,20 @@ class CheckedFormulas:
     def expand(self, node: Node) -> list[Node]:
         """Return the direct parts of a node, and what its symbol stands for."""
         symbol = self.symbol_of(node)
-        bounds = [part for part in node.findall("boundSymbols/bound/*") if part.tag.endswith("Node")]
-        return [
-            *bounds,
-            *node.operands,
-            *node.findall("body/*"),
-            *([] if symbol is None else self.meanings(symbol)),
-        ]
+        return [*node.sets, *node.operands, *node.findall("body/*"), *([] if symbol is None else self.meanings(symbol))]
 
     def walk(self, roots: Iterable[Node], expand: Expand | None = None) -> Iterator[Node]:
         """Yield each node that the roots lead to, once, in the order of reading."""
         return iter_reachable(roots, expand or self.expand)
+
+    def uses(self, origin: tuple[str, str], *roots: Node) -> bool:
+        """Return whether these expressions lead to the definition with this module and name."""
+        return origin in map(self.origin, self.walk(roots))
+
+    def list_variables(self, *roots: Node, expand: Expand | None = None) -> list[str]:
+        """Return the variables of the state that these expressions may read."""
+        symbols = set(map(self.symbol_of, self.walk(roots, expand)))
+        return [name for name in self.tree.variables if self.tree.symbols[name] in symbols]
 
     def unfold(self, node: Node) -> Node:
         """Return the expression behind names without arguments, LET, labels and instances."""

@@ -14,7 +14,6 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from itertools import pairwise
-from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
 from ..common.config_file import ConfigFile
@@ -22,7 +21,7 @@ from .checked_formulas import CheckedFormulas
 from .flow_graph import FlowGraph
 from .spec_tools import Search, Tools
 from .syntax_tree import CONJUNCTIONS, DEFINITION, DISJUNCTIONS, Node, rewrite_nodes
-from .workspace import Module, Workspace
+from .workspace import Workspace
 
 
 class Defect(NamedTuple):
@@ -118,8 +117,8 @@ def repair_defects(workspace: Workspace, occurrences: Sequence[Occurrence]) -> b
 def _has_defect(tools: Tools, workspace: Workspace, defect: Defect) -> bool:
     """Return False only if TLC evaluates the defect's test correctly."""
     alone = workspace.copy()
-    text = f"---- MODULE {TEST_MODULE} ----\nEXTENDS Naturals, Sequences\nASSUME {defect.test}\n====\n"
-    alone.root, alone.modules = TEST_MODULE, {TEST_MODULE: Module(Path(f"{TEST_MODULE}.tla"), text)}
+    alone.root, alone.modules = TEST_MODULE, {}
+    alone.add_module(f"---- MODULE {TEST_MODULE} ----\nEXTENDS Naturals, Sequences\nASSUME {defect.test}\n====\n")
     process = tools.run_tlc(Search(alone, ConfigFile(""), is_probe=True))
     return bool(process.stopped or process.exit_status.code or process.output.errors)
 

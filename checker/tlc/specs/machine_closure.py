@@ -63,7 +63,7 @@ class _Formula:
 
     def split(self, term: Term) -> None:
         """Add the conjuncts of a formula."""
-        builtin, operands = term.node.builtin, _list_operands(term)
+        builtin, operands = term.node.builtin, term.operands
         if self.reader.find_level(term) <= Level.STATE:
             return
         if builtin in CONJUNCTIONS:
@@ -77,7 +77,7 @@ class _Formula:
             if len(self.alternatives) > before:
                 raise _Unknown
         elif builtin == "[]" and operands[0].node.builtin == "$SquareAct" and not self.alternatives:
-            self.alternatives = list(self._iter_alternatives(_list_operands(operands[0])[0], set()))
+            self.alternatives = list(self._iter_alternatives(operands[0].operands[0], set()))
         elif inner := self._unfold(term):
             self.split(inner)
         else:
@@ -91,14 +91,14 @@ class _Formula:
             if self._matches(alternative, action, chosen) and members <= chosen.keys():  # or else a set may be empty
                 return True
         if builtin in (*CONJUNCTIONS, *DISJUNCTIONS):
-            return (any if builtin in CONJUNCTIONS else all)(map(self.implies_next, _list_operands(action)))
+            return (any if builtin in CONJUNCTIONS else all)(map(self.implies_next, action.operands))
         inner = _enter_quantifier(action, is_open=False) if builtin == "$BoundedExists" else self._unfold(action)
         return inner is not None and self.implies_next(inner)
 
     def _iter_alternatives(self, action: Term, members: set[Term]) -> Iterator[tuple[Term, set[Term]]]:
         yield action, members
         if action.node.builtin in DISJUNCTIONS:
-            for operand in _list_operands(action):
+            for operand in action.operands:
                 yield from self._iter_alternatives(operand, members)
         elif action.node.builtin == "$BoundedExists":
             body = _enter_quantifier(action, is_open=True)
@@ -137,7 +137,7 @@ class _Formula:
             is_plain = one.operator is not None and one.find("boundSymbols") is None
             if not is_plain or one.operator is not other.operator or len(one.operands) != len(other.operands):
                 return False
-            pairs = zip(_list_operands(pattern), _list_operands(term), strict=True)
+            pairs = zip(pattern.operands, term.operands, strict=True)
             if not all(self._matches(*pair, chosen) for pair in pairs):
                 return False
         # The same text means the same only if its parameters do, also those that a LET or an instance has captured.
@@ -158,15 +158,11 @@ class _Formula:
         if isinstance(element, _Member) and self._matches(whole, Term(element.node, element.bindings), chosen):
             return True
         if whole.node.builtin == "\\union":
-            return any(self._is_member(element, part, chosen) for part in _list_operands(whole))
+            return any(self._is_member(element, part, chosen) for part in whole.operands)
         if whole.node.builtin == "$SetEnumerate" and self.reader.find_level(element) is Level.CONSTANT:
-            return any(self._matches(listed, element, chosen) for listed in _list_operands(whole))
+            return any(self._matches(listed, element, chosen) for listed in whole.operands)
         inner = self._unfold(whole)
         return inner is not None and self._is_member(element, inner, chosen)
-
-
-def _list_operands(term: Term) -> list[Term]:
-    return [Term(operand, term.bindings) for operand in term.node.operands]
 
 
 def _resolve(term: Term) -> Term:

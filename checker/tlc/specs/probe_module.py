@@ -22,14 +22,12 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from pathlib import Path
 
 from ..common.config_file import KEYWORDS, ConfigFile
-from ..common.values import Function, Symbol, Value, format_value, record
+from ..common.values import Process, Symbol, Value, format_value, map_leaves, record
 from ..traces.message_containers import Container
 from ..traces.tla_trace import Member, TlaTrace
 from .action_calls import ActionDefinition, NextAction
-from .spec_recheck import name_model_values
 from .spec_tools import Search
 from .syntax_tree import rewrite_nodes
 from .workspace import HEADER, STRING, Module
@@ -103,7 +101,7 @@ PrecedeFollowing(probe) ==
                                   !.p_needless = IF possible THEN TLCEval(PrecedeAbsent(probe)) ELSE @]}
      ELSE IF PrecedeSay(<<"done">>) /\ probe.p_step < Len(PrecedeSteps) THEN {PrecedeFirst(probe.p_step + 1)} ELSE {}
 ===="""
-"""The trials. $DATA stands for the result of `ProbeWriter._format_data`. The main operators are:
+"""The trials. $DATA stands for the definitions of `ProbeWriter._collect_data`. The main operators are:
 
     PrecedeWithout     a state without some candidates
     PrecedeAbsent      the candidates that a trial takes away
@@ -148,9 +146,9 @@ class ProbeWriter:
             if name == workspace.root or "PrecedeEnter" in module.text:
                 extend_module(module, "PrecedeCalls, PrecedeSteps" if name == workspace.root else "PrecedeCalls")
         constants: dict[str, str] = {}
-        steps = STEPS_MODULE.replace("$MAX_WAYS", str(MAX_WAYS)).replace("$DATA", self._format_data(probes, constants))
-        workspace.modules["PrecedeCalls"] = Module(Path("PrecedeCalls.tla"), CALLS_MODULE)
-        workspace.modules["PrecedeSteps"] = Module(Path("PrecedeSteps.tla"), steps)
+        data = format_probe_data(self._collect_data(probes), self.search, constants)
+        workspace.add_module(CALLS_MODULE)
+        workspace.add_module(STEPS_MODULE.replace("$MAX_WAYS", str(MAX_WAYS)).replace("$DATA", data))
         for definition in self._list_root_definitions():
             workspace.define(definition, "the counterexample")
         configure_probe(config, constants)
@@ -178,8 +176,8 @@ class ProbeWriter:
             f"PrecedeNext == PrecedeBegin(precede_probe) /\\ (PrecedeTry \\/ ({following}))",
         ]
 
-    def _format_data(self, probes: Sequence[StepProbe], constants: dict[str, str]) -> str:
-        """Return the definitions of the states, the candidates and the probes. `constants` collects model values."""
+    def _collect_data(self, probes: Sequence[StepProbe]) -> dict[str, Value]:
+        """Return the states, the candidates and the probes, by the names of their definitions."""
         variables = list(self.trace.states[0])
         members = list(dict.fromkeys(member for probe in probes for member in probe.candidates))
         numbers = {member: number for number, member in enumerate(members, 1)}
@@ -203,15 +201,13 @@ class ProbeWriter:
                 p_skipped=frozenset(probe.skipped),
             )
             step_records.append(step)
-        data: dict[str, Value] = {
+        return {
             "States": state_tuples,
             "Members": member_records,
             "Steps": tuple(step_records),
             "Names": frozenset(self.action.definitions),
             "ByText": self.compares_texts,
         }
-        lines = [f"Precede{name} == {format_probe_data(value, self.search, constants)}" for name, value in data.items()]
-        return "\n".join([*(f"CONSTANT {constant}" for constant in constants.values()), *lines])
 
 
 def _write_recording(definition: ActionDefinition) -> str:
@@ -227,25 +223,28 @@ def _name_kind(container: Container) -> str:
     return "p_queue" if container.is_queue else "p_set"
 
 
-def format_probe_data(value: Value, search: Search, constants: dict[str, str]) -> str:
-    """Return a value of a run as TLA+, for a module that the user's module extends. `constants` collects model values.
+def format_probe_data(data: Mapping[str, Value], search: Search, constants: dict[str, str]) -> str:
+    """Define each value of a run as Precede<name>, for a module that the user's module extends.
+
+    A model value is a name that only the configuration introduces, such as n1 in `Nodes = {n1}`. TLA+ text cannot
+    mention it, so it is replaced by a new constant. `constants` collects these: the constant's name for each value.
 
     TLC orders strings as it first meets them, and CHOOSE depends on that order. It would meet those of the added module
     first, so they are computed, as Tail("#ann"). A string that is also an identifier has its rank from the parser.
     """
     code = "\n".join(module.code for module in search.workspace.modules.values())
     literals = {found[0][1:-1] for found in STRING.finditer(code)} - set(re.findall(r"\w+", STRING.sub(" ", code)))
+    model_values = set(search.config.names("CONSTANT"))
 
     def hide(part: Value) -> Value:
-        if isinstance(part, Function):
-            return Function(hide(part.pairs))
-        if type(part) in (tuple, frozenset):
-            return type(part)(map(hide, part))
+        if isinstance(part, Symbol | Process) and (text := format_value(part)) in model_values:
+            return Symbol(constants.setdefault(text, f"PrecedeValue{len(constants)}"))
         return Symbol(f"Tail({format_value(f'#{part}')})") if part in literals else part
 
-    text = format_value(hide(name_model_values(value, set(search.config.names("CONSTANT")), constants)))
+    definitions = [f"Precede{name} == {format_value(map_leaves(value, hide))}" for name, value in data.items()]
+    lines = [*(f"CONSTANT {constant}" for constant in constants.values()), *definitions]
     # The bundled TLC looks for PlusCal in each line, in a time that grows with the square of the line's length.
-    return re.sub(rf"{STRING.pattern}|,|@@", "\\g<0>\n", text)
+    return re.sub(rf"{STRING.pattern}|,|@@", "\\g<0>\n", "\n".join(lines))
 
 
 def configure_probe(config: ConfigFile, constants: Mapping[str, str]) -> None:

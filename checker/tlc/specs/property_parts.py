@@ -13,7 +13,7 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from ..common.config_file import ConfigFile
-from .syntax_tree import CONJUNCTIONS, DECLARATION, DEFINITION, DISJUNCTIONS, Level, Node, SyntaxTree
+from .syntax_tree import CONJUNCTIONS, DECLARATION, DEFINITION, DISJUNCTIONS, LET_OR_LABEL, Level, Node, SyntaxTree
 
 NEGATION = "\\lnot"
 CONNECTIVES = ("=>", "$IfThenElse", "$BoundedExists", "$BoundedForall", NEGATION, *CONJUNCTIONS, *DISJUNCTIONS)
@@ -59,6 +59,11 @@ class Term:
     node: Node
     bindings: Mapping[Node, Term]
 
+    @property
+    def operands(self) -> list[Term]:
+        """The operands of the expression, under the same bindings."""
+        return [Term(operand, self.bindings) for operand in self.node.operands]
+
     def enter_instance(self) -> Term:
         """Return the body of a formula of an INSTANCE, whose constants and variables stand for other expressions."""
         pairs = self.node.iterfind("substs/Subst")
@@ -79,22 +84,22 @@ class PropertyReader:
 
     def split(self, name: str) -> list[Part]:
         """Return the conjuncts of the property with this name, which must be among the tree's definitions."""
-        return self._split_definition(self.tree.definitions[name], {}, ())
+        return self._split_body(Term(self.find_body(name), {}), (self.tree.definitions[name],))
 
     def find_body(self, name: str) -> Node:
         """Return the body of the definition with this name, or of the one that overrides it."""
-        definition = self.tree.definitions[name]
-        return self._overrides.get(definition, definition).body
+        return self._find_definition(name).body
+
+    def _find_definition(self, name: str) -> Node:
+        return self._overrides.get(self.tree.definitions[name], self.tree.definitions[name])
 
     def is_constant(self, name: str) -> bool:
         """Return whether the definition with this name depends on no variable."""
-        definition = self.tree.definitions[name]
-        return self._is_constant(Term(self._overrides.get(definition, definition), {}))
+        return self._is_constant(Term(self._find_definition(name), {}))
 
     def reads_constant(self, name: str) -> bool:
         """Return whether the definition with this name depends on a symbol that is declared with CONSTANT."""
-        definition = self.tree.definitions[name]
-        symbols = self._overrides.get(definition, definition).iter_dependencies()
+        symbols = self._find_definition(name).iter_dependencies()
         return any(symbol.tag == DECLARATION and not symbol.is_variable for symbol in symbols)
 
     def uses(self, name: str, operator: str) -> bool:
@@ -102,12 +107,9 @@ class PropertyReader:
         symbols = self._iter_symbols(Term(self.tree.definitions[name], {}))
         return any(symbol.plain_name == operator for symbol in symbols)
 
-    def _split_definition(
-        self, definition: Node, bindings: Mapping[Node, Term], entered: tuple[Node, ...]
-    ) -> list[Part]:
-        """Split the body of a definition. `entered` are the definitions around it."""
-        body = self._overrides.get(definition, definition).body
-        parts = self._split(Term(body, bindings), (*entered, definition))
+    def _split_body(self, body: Term, entered: tuple[Node, ...]) -> list[Part]:
+        """Split the body of a definition. `entered` are the definitions around it, itself included."""
+        parts = self._split(body, entered)
         roles = {part.role for part in parts}
         # In `Small /\ Spec`, the steps already have their initial predicate inside Spec, so Small is none.
         if Role.STEPS in roles and Role.INITIAL_PREDICATE not in roles:
@@ -120,29 +122,24 @@ class PropertyReader:
 
         `entered` are the definitions around it, which a recursive one must not enter again.
         """
-        node, bindings = term.node, term.bindings
+        node, operator = term.node, term.node.operator
         if self._is_constant(term):
             return [Part(Role.CONSTANT, node)]
         if self.find_level(term) <= Level.STATE:
             return [Part(Role.STATE_PREDICATE, node)]
         if node.tag == "SubstInNode":
             return self._split(term.enter_instance(), entered)
-        if node.tag in ("LetInNode", "LabelNode"):
-            return self._split(Term(node.body, bindings), entered)
-        operator = node.operator
-        operands = [Term(operand, bindings) for operand in node.operands]
-        if operator is not None and operator in bindings and not operands:
-            return self._split(bindings[operator], entered)
-        if operator is not None and operator.tag == DEFINITION and operator not in entered:
-            arguments = zip(self._overrides.get(operator, operator).parameters, operands, strict=False)
-            return self._split_definition(operator, {**bindings, **dict(arguments)}, entered)
+        if operator not in entered and (inner := self.unfold(term)):
+            if operator is not None and operator.tag == DEFINITION:
+                return self._split_body(inner, (*entered, operator))
+            return self._split(inner, entered)
         if node.builtin in (*CONJUNCTIONS, "$BoundedForall", "$Nop"):
-            return [part for operand in operands for part in self._split(operand, entered)]
-        return [self._classify_temporal(term, operands)]
+            return [part for operand in term.operands for part in self._split(operand, entered)]
+        return [self._classify_temporal(term)]
 
-    def _classify_temporal(self, term: Term, operands: list[Term]) -> Part:
+    def _classify_temporal(self, term: Term) -> Part:
         """Return the part for a temporal formula that is no conjunction."""
-        node, builtin = term.node, term.node.builtin
+        node, builtin, operands = term.node, term.node.builtin, term.operands
         temporal = [operand for operand in operands if self.find_level(operand) == Level.TEMPORAL]
         if builtin == "[]" and not temporal:
             return Part(Role.ALWAYS if self.find_level(operands[0]) <= Level.STATE else Role.STEPS, node)
@@ -162,10 +159,9 @@ class PropertyReader:
 
     def unfold(self, term: Term) -> Term | None:
         """Return what a name, a parameter, a LET or a label stands for; None for any other term."""
-        if term.node.tag in ("LetInNode", "LabelNode"):
+        if term.node.tag in LET_OR_LABEL:
             return Term(term.node.body, term.bindings)
-        operator = term.node.operator
-        operands = [Term(operand, term.bindings) for operand in term.node.operands]
+        operator, operands = term.node.operator, term.operands
         if operator is not None and operator in term.bindings and not operands:
             return term.bindings[operator]
         if operator is None or operator.tag != DEFINITION:
@@ -189,10 +185,10 @@ class PropertyReader:
             # A definition without a condition stays whole: the specification may use it too, so it must not be cut.
             yield from inner if any(self._is_condition(atom) for atom, _ in inner) else [(term, is_negated)]
             return
-        for index, operand in enumerate(term.node.operands):
+        for index, operand in enumerate(term.operands):
             negates = builtin == NEGATION or (builtin == "=>" and index == 0)
             is_operand_negated = not is_negated if negates else is_negated
-            yield from self._iter_atoms(Term(operand, term.bindings), is_operand_negated, entered)
+            yield from self._iter_atoms(operand, is_operand_negated, entered)
 
     def _is_constant(self, term: Term) -> bool:
         """Return whether a term reads no variable. Unlike its TLA+ level, this also tells for `[]TRUE`."""

@@ -15,8 +15,8 @@ from functools import cache, partial
 from itertools import pairwise
 from typing import NamedTuple
 
-from ..common.values import TlaParseError, Value, format_value, parse_value
-from .checked_formulas import BEHAVIOUR, CONSTRAINTS, PROPERTIES, CheckedFormulas
+from ..common.values import TlaParseError, Value, format_value, map_leaves, parse_value
+from .checked_formulas import ASSERT, BEHAVIOUR, CONSTRAINTS, PROPERTIES, CheckedFormulas
 from .syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Node
 
 SMALL_SEARCH = 10_000
@@ -24,8 +24,6 @@ SMALL_SEARCH = 10_000
 ACTION_OPERANDS = {"$SquareAct": 0, "$AngleAct": 0, "$WF": 1, "$SF": 1}
 """The position of the action in `[A]_v`, `<<A>>_v`, `WF_v(A)` and `SF_v(A)`."""
 MAX_NESTING = 20
-ASSERT = ("TLC", "Assert")
-"""The module and the name of the operator with which a specification states an assertion."""
 
 
 class Doubt(NamedTuple):
@@ -80,18 +78,14 @@ def _examine_view(formulas: CheckedFormulas) -> Doubt | None:
     return Doubt("VIEW") if inexact - omitted or (omitted and formulas.config.names("PROPERTY")) else None
 
 
-def _has_assertion(formulas: CheckedFormulas, expressions: list[Node]) -> bool:
-    return any(formulas.origin(node) == ASSERT for node in formulas.walk(expressions))
-
-
 def _list_assertion_conditions(formulas: CheckedFormulas, expression: Node) -> list[Node]:
     """Return the conditions of the assertions in an expression, and those of each IF and CASE around one."""
     conditions = []
     for node in formulas.walk([expression]):
         builtin, operands = node.builtin, node.operands
-        if formulas.origin(node) == ASSERT or (builtin == "$IfThenElse" and _has_assertion(formulas, operands[1:])):
+        if formulas.origin(node) == ASSERT or (builtin == "$IfThenElse" and formulas.uses(ASSERT, *operands[1:])):
             conditions += operands[:1]
-        elif builtin == "$Case" and _has_assertion(formulas, operands):
+        elif builtin == "$Case" and formulas.uses(ASSERT, *operands):
             conditions += [arm.operands[0] for arm in operands]
     return conditions
 
@@ -134,7 +128,7 @@ class _UpdateAnalysis:
         formulas = self.formulas
         builtin, operands = action.builtin, action.operands
         if builtin == "=" and (variable := _find_primed_variable(formulas, operands[0])) in self.variables:
-            if _has_assertion(formulas, operands[1:]):
+            if formulas.uses(ASSERT, *operands[1:]):
                 self.tests.append(operands[1])
             return {variable} if variable is not None else set()
         if builtin == "UNCHANGED":
@@ -228,6 +222,4 @@ def _evaluate(formulas: CheckedFormulas, node: Node, depth: int = 0) -> Value | 
 
 
 def _rename(value: Value, names: dict[Value, Value]) -> Value:
-    if isinstance(value, frozenset):
-        return frozenset(_rename(member, names) for member in value)
-    return names.get(value, value)
+    return map_leaves(value, lambda leaf: names.get(leaf, leaf))

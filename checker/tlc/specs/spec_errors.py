@@ -23,7 +23,7 @@ from ..common.config_file import ConfigFile
 from ..common.output import TlcOutput
 from ..common.process import PARSE_ERROR, TlcProcess
 from ..common.values import NAME
-from ..traces.tla_trace import SPAN, locate_error
+from ..traces.tla_trace import SPAN, STACK_ENTRY, locate_error
 from .syntax_tree import SyntaxTree
 from .workspace import Workspace
 
@@ -50,7 +50,6 @@ BOILERPLATE = re.compile(
 )
 LINKAGE_ERROR = re.compile(r"java\.lang\.(?:NoClassDefFound|NoSuchMethod|NoSuchField|IncompatibleClassChange)Error")
 """What Java says if a library was compiled for another version of TLC."""
-STACK_ENTRY = re.compile(r"Line (\d{1,9}), column (\d{1,9}) to line \d+, column \d+ in (\w+)")
 SYNTAX_ERROR = "***Parse Error***"
 UNARY_MINUS = "-."  # as SANY names it
 UNHANDLED_FORMULA = "cannot handle the temporal formula"

@@ -10,14 +10,13 @@ Each function here edits a copy of the user's `Search`, and lets `tools` run it.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 from typing import NamedTuple
 
 from ..common.output import TlcOutput
 from ..common.process import TlcProcess
-from ..common.values import Function, Process, Symbol, Value, format_value
+from ..common.values import Value
+from .probe_module import format_probe_data
 from .spec_tools import Search, Tools
-from .workspace import Module
 
 ASSERT_REPLACEMENT = "PrecedeAssert"
 STATES_MODULE = "PrecedeStates"
@@ -42,21 +41,18 @@ def confirm_violation(tools: Tools, search: Search, output: TlcOutput) -> Confir
         states = tools.run_tlc(search).output.trace
     else:
         states = output.trace
-    for name in search.config.names("PROPERTY"):
-        if tools.stopped or not states:
-            break
-        process = _search_among_states(tools, search, name, states)
-        if process.finished and process.output.kind == output.kind:
-            return Confirmation(name, process)
-    return None
+    return find_violated_property(tools, search, output.kind, states) if states else None
 
 
-def find_violated_property(tools: Tools, search: Search, kind: str) -> Confirmation | None:
-    """Check each property alone on all states, and return the first with a violation of this kind; or None."""
+def find_violated_property(
+    tools: Tools, search: Search, kind: str | None, states: Sequence[Mapping[str, Value]] = ()
+) -> Confirmation | None:
+    """Check each property alone, on these `states` or else on all, and return the first with this kind of violation."""
     for name in search.config.names("PROPERTY"):
         if tools.stopped:
             break
-        process = tools.run_tlc(search.with_only("PROPERTY", name))
+        alone = search.with_only("PROPERTY", name)
+        process = _search_among_states(tools, alone, states) if states else tools.run_tlc(alone)
         if process.finished and process.output.kind == kind:
             return Confirmation(name, process)
     return None
@@ -72,14 +68,14 @@ def repeat_for_assertion(tools: Tools, search: Search, first: TlcOutput) -> TlcO
     return second if second.has_totals and is_same else None
 
 
-def _search_among_states(tools: Tools, search: Search, name: str, states: Sequence[Mapping[str, Value]]) -> TlcProcess:
-    """Check one property on these states alone.
+def _search_among_states(tools: Tools, search: Search, states: Sequence[Mapping[str, Value]]) -> TlcProcess:
+    """Run a search on these states alone.
 
     `=` is an error in TLC if a variable has values of different types, such as 0 and "none". Their texts can always be
     compared, but come second, since equal values may be printed in different orders.
     """
     for comparison in ("left = right", "ToString(left) = ToString(right)"):
-        restricted = search.with_only("PROPERTY", name)
+        restricted = search.copy()
         _restrict_to_states(restricted, states, comparison)
         process = tools.run_tlc(restricted)
         if process.finished or tools.stopped:
@@ -91,22 +87,17 @@ def _restrict_to_states(search: Search, states: Sequence[Mapping[str, Value]], c
     """Add a constraint that admits only these states, and let none of them be merged with another."""
     workspace, config = search.workspace, search.config
     variables = sorted(states[0])
-    model_values = set(config.names("CONSTANT"))
     constants: dict[str, str] = {}
-    rows = dict.fromkeys(
-        format_value(name_model_values(tuple(state[name] for name in variables), model_values, constants))
-        for state in states
-    )
+    rows = tuple(tuple(state[name] for name in variables) for state in states)
+    data = format_probe_data({"Rows": rows}, search, constants)
     # The values are in a module of their own, since the user's may not extend Integers and TLC, which they need.
-    declaration = f"CONSTANTS {', '.join(constants.values())}" if constants else ""
-    lines = [f"---- MODULE {STATES_MODULE} ----", "EXTENDS Integers, TLC", declaration]
-    lines += ["States == <<", ",\n".join(rows), ">>", f"Same(left, right) == {comparison}", "===="]
-    workspace.modules[STATES_MODULE] = Module(Path(f"{STATES_MODULE}.tla"), "\n".join(lines))
-    is_listed = f"PrecedeRun!Same(<<{', '.join(variables)}>>, PrecedeRun!States[precede_index])"
+    lines = [f"---- MODULE {STATES_MODULE} ----", "EXTENDS Integers, Sequences, TLC", data]
+    workspace.add_module("\n".join([*lines, f"Same(left, right) == {comparison}", "===="]))
+    is_listed = f"PrecedeRun!Same(<<{', '.join(variables)}>>, PrecedeRun!PrecedeRows[precede_index])"
     for definition in (
-        declaration,
+        *(f"CONSTANT {constant}" for constant in constants.values()),
         f"PrecedeRun == INSTANCE {STATES_MODULE}",
-        f"PrecedeInRun == \\E precede_index \\in DOMAIN PrecedeRun!States : {is_listed}",
+        f"PrecedeInRun == \\E precede_index \\in DOMAIN PrecedeRun!PrecedeRows : {is_listed}",
     ):
         workspace.define(definition, "the counterexample")
     for model_value, constant in constants.items():
@@ -114,18 +105,3 @@ def _restrict_to_states(search: Search, states: Sequence[Mapping[str, Value]], c
     config.replace("CONSTRAINT", ["PrecedeInRun", *config.names("CONSTRAINT")])
     config.replace("SYMMETRY")
     config.replace("VIEW")
-
-
-def name_model_values(value: Value, model_values: set[str], constants: dict[str, str]) -> Value:
-    """Replace each model value by a new constant. `constants` collects these: the constant's name for each value.
-
-    A model value is a name that only the configuration introduces, such as n1 in `Nodes = {n1}`. TLA+ text cannot
-    mention it.
-    """
-    if isinstance(value, Symbol | Process) and (text := format_value(value)) in model_values:
-        return Symbol(constants.setdefault(text, f"PrecedeValue{len(constants)}"))
-    if isinstance(value, tuple | frozenset):
-        return type(value)(name_model_values(member, model_values, constants) for member in value)
-    if isinstance(value, Function):
-        return Function(name_model_values(value.pairs, model_values, constants))
-    return value

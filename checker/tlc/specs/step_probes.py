@@ -89,15 +89,13 @@ def probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, loc
 
 def _list_action_variables(formulas: CheckedFormulas, trace: TlaTrace) -> dict[str, list[str]]:
     """Return the variables that the definition of each action of a run mentions outside UNCHANGED."""
-    tree, used = formulas.tree, {}
 
     def expand(node: Node) -> list[Node]:
         return [] if node.builtin == "UNCHANGED" else formulas.expand(node)
 
-    for name in sorted({action.name.partition("(")[0] for action in trace.actions} & tree.definitions.keys()):
-        symbols = set(map(formulas.symbol_of, formulas.walk(formulas.meanings(tree.definitions[name]), expand)))
-        used[name] = [variable for variable in tree.variables if tree.symbols[variable] in symbols]
-    return used
+    definitions = formulas.tree.definitions
+    names = sorted({action.name.partition("(")[0] for action in trace.actions} & definitions.keys())
+    return {name: formulas.list_variables(*formulas.meanings(definitions[name]), expand=expand) for name in names}
 
 
 def _probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, locate: Locate) -> TlaTrace:

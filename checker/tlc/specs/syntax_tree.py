@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple, cast
 from xml.etree import ElementTree
 
 from ..common.coverage import source_span
+from .flow_graph import iter_reachable
 from .spec_tools import Tools
 from .workspace import Workspace
 
@@ -24,6 +25,8 @@ DECLARATION = "OpDeclNode"
 DEFINITION = "UserDefinedOpKind"
 CONJUNCTIONS = ("\\land", "$ConjList")
 DISJUNCTIONS = ("\\lor", "$DisjList")
+EXISTS = "$BoundedExists"
+LET_OR_LABEL = ("LetInNode", "LabelNode")
 VARIABLE_KIND = "3"
 """The `kind` of a declaration that is a variable rather than a constant."""
 CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f]|&#(?:[0-8]|1[124-9]|2\d|3[01]);")
@@ -95,17 +98,17 @@ class Node(ElementTree.Element):
         """The name of the built-in operator that it applies, such as "[]" or "$ConjList"; or ""."""
         return self.operator.name if self.operator is not None and self.operator.tag == "BuiltInKind" else ""
 
-    @property
+    @cached_property
     def operands(self) -> list[Node]:
         """The operands of an application. That of a quantifier is its body."""
         return self.findall("operands/*")
 
-    @property
+    @cached_property
     def body(self) -> Node:
         """The body of a definition, a LET, a label or an instantiated formula."""
         return self.findall("body/*")[0]
 
-    @property
+    @cached_property
     def sets(self) -> list[Node]:
         r"""The S of each `x \in S` with which it binds variables."""
         return [bound[-1] for bound in self.iterfind("boundSymbols/bound")]
@@ -159,14 +162,11 @@ class Node(ElementTree.Element):
 
     def iter_dependencies(self) -> Iterator[Node]:
         """Yield each symbol that it uses, directly or through definitions, once."""
-        seen, pending = set(), [self]
-        while pending:
-            current = pending.pop()
-            for symbol in current.follow(".//operator/*") + current.follow(".//argument/*"):
-                if symbol not in seen:
-                    seen.add(symbol)
-                    pending.append(symbol)
-                    yield symbol
+        return iter_reachable(self._used, lambda symbol: symbol._used)
+
+    @cached_property
+    def _used(self) -> list[Node]:
+        return self.follow(".//operator/*") + self.follow(".//argument/*")
 
 
 class SyntaxTree:

@@ -183,6 +183,11 @@ class Workspace:
                 return self.locate(own, code.count("\n", 0, found.start()) + 1)
         return None
 
+    def add_module(self, text: str) -> None:
+        """Add a generated module, under the name in its header."""
+        name = HEADER.findall(text)[0]
+        self.modules[name] = Module(Path(f"{name}.tla"), text)
+
     def define(self, definition: str, option: str) -> None:
         """Add a definition at the end of the root module. Errors in it are reported at `option`."""
         root = self.modules[self.root]

@@ -40,7 +40,7 @@ KINDS = ("invariant", "deadlock", "assertion", "step", "liveness", "postconditio
 SPAN = re.compile(
     r"line (?P<line>\d{1,9}), col (?P<column>\d{1,9}) to line (\d{1,9}), col (\d{1,9}) of module (?P<module>\w+)"
 )
-CALL = re.compile(r"Line (\d{1,9}), column \d+ to line \d+, column \d+ in (\w+)")
+STACK_ENTRY = re.compile(r"Line (\d{1,9}), column (\d{1,9}) to line \d+, column \d+ in (\w+)")
 
 State = Mapping[str, Value]
 Locate = Callable[[str, int], str]
@@ -318,11 +318,11 @@ def build_trace(
 
 def locate_error(output: TlcOutput, locate: Locate, is_own: Callable[[str], bool] = bool) -> str:
     """Return the place of the innermost expression of TLC's call stack, preferring the user's modules; or ""."""
-    calls = CALL.findall(output.call_stack)
+    calls = STACK_ENTRY.findall(output.call_stack)
     if not calls:
         return ""
-    own_calls = [(line, module) for line, module in calls if is_own(module)]
-    line, module = (own_calls or calls)[-1]
+    own_calls = [(line, column, module) for line, column, module in calls if is_own(module)]
+    line, _, module = (own_calls or calls)[-1]
     return locate(module, int(line))
 
 

@@ -6,6 +6,7 @@ In the diagram each process is a column, each step a row, and each copy an arrow
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import lru_cache
 
 from rich.text import Text
 
@@ -218,7 +219,12 @@ def _listing_command(trace: TlaTrace, file: str | None) -> list[Text]:
 
 def count_printed_lines(findings: Sequence[Finding]) -> int:
     """Return the lines that a reason takes in a pipe. The terminal's own width must not change what a trace stores."""
-    return len(fit_lines(_format_findings(findings, whole=False), hang=4, width=WIDTH))
+    return sum(_count_wrapped(line.plain) for line in _format_findings(findings, whole=False))
+
+
+@lru_cache(maxsize=1024)
+def _count_wrapped(line: str) -> int:
+    return len(fit_lines([line], hang=4, width=WIDTH))
 
 
 def _format_findings(findings: Sequence[Finding], whole: bool) -> Iterator[Text]:

@@ -16,12 +16,12 @@ from itertools import count, pairwise
 from typing import NamedTuple
 
 from ...common.values import Value
-from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Level, Node
+from ..checked_formulas import ASSERT
+from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, EXISTS, LET_OR_LABEL, Level, Node
 from .companions import Callee
 from .marks import Case, Mark, Marks, Scope
 from .sites import write_if, write_sequence
 
-EXISTS = "$BoundedExists"
 FORKS = (*DISJUNCTIONS, "$IfThenElse", "$Case")
 COMPARISONS = ("=", "/=", "<", ">", "\\leq", "\\geq", "\\in", "\\notin", "\\subseteq", "\\lnot")
 MAX_LABEL = 60
@@ -232,16 +232,14 @@ class ActionWriter:
         if not place.is_named and not self._leads_to_call(node):
             return self._write_named(node, scope, place._replace(label=self._label_text(node, scope, place.prefix)))
         place = place._replace(path=(*place.path, node))
-        if node.tag == "LabelNode":
-            return self._write(node.body, scope, place)
-        if node.tag == "LetInNode":
+        if node.tag in LET_OR_LABEL:
             return self.companions.write_let(node, self._write(node.body, scope, place))
         if builtin in CONJUNCTIONS:
             return self._write_conjunction(node.flatten(CONJUNCTIONS), scope, place)
         guard = Guard(
             place.label, node, scope, place.rank, place.branchings, place.path, place.conditions, not self.assigns
         )
-        if self.marks_assertions and marks.is_assertion(node):
+        if self.marks_assertions and marks.formulas.origin(node) == ASSERT:
             return self._write_assertion(guard)
         if node.level < Level.ACTION and not self._has_assertion(node):
             return self._write_guard(quote(node), guard, marks.reports.write_predicate(node, value=False))
@@ -347,12 +345,12 @@ class ActionWriter:
         return write_if(test, "TRUE", failure)
 
     def _has_assertion(self, node: Node) -> bool:
-        return self.marks_assertions and any(map(self.marks.is_assertion, self.companions.formulas.walk([node])))
+        return self.marks_assertions and self.marks.formulas.uses(ASSERT, node)
 
     def _write_assertion(self, call: Guard) -> str:
         marks, condition = self.marks, call.node.operands[0]
         primes = (one for one in self.companions.formulas.walk([condition]) if one.builtin == "'")
-        primed = marks.reports.values.list_variables(*primes)
+        primed = marks.formulas.list_variables(*primes)
         values = ", ".join(f"{name}'" for name in primed)
         mark = marks.write(Assertion(call, tuple(primed)), call.scope, f"<<{values}>>")
         report = marks.write_detail(marks.reports.write_predicate(condition, value=False))
@@ -381,7 +379,7 @@ class ActionWriter:
     def _list_alternatives(self, node: Node) -> list[Node]:
         """Return the parts of a formula of which each describes its whole step, apart from guards and UNCHANGED."""
         builtin, operands = node.builtin, node.operands
-        if node.tag in ("LetInNode", "LabelNode"):
+        if node.tag in LET_OR_LABEL:
             return [node.body]
         if builtin in CONJUNCTIONS:
             changing = list(filter(self._changes_variables, node.flatten(CONJUNCTIONS)))

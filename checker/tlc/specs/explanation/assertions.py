@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from ...traces.findings import Finding
 from ...traces.tla_trace import TlaTrace
+from ..checked_formulas import ASSERT
 from ..syntax_tree import Level
 from .actions import Assertion, Assignment, Guard, Label
 from .brief import Explanation, compose
@@ -38,7 +39,7 @@ def describe_assertion(marks: Marks, trace: TlaTrace, printed: Sequence[Mark], o
             return Explanation(compose(why, [], [*earlier, *origins.list_setters(why)]), why, len(trace.actions))
     # One inside an expression, or in a call with primed arguments, has no print mark of its own, and ends TLC.
     last = printed[-1].subject if printed else None
-    if isinstance(last, Guard) and any(map(marks.is_assertion, marks.companions.formulas.walk([last.node]))):
+    if isinstance(last, Guard) and marks.formulas.uses(ASSERT, last.node):
         why = [marks.cite(last.node, f"fails an assertion in {_name_step(marks, last, printed[-1])}")]
         return Explanation(why, why)
     return Explanation()

@@ -141,7 +141,9 @@ class Companions:
         return name
 
     def write_let(self, node: Node, report: str) -> str:
-        """Return a LET with the definitions of `node` and their companions, around the report on its body."""
+        """Return a LET with the definitions of `node` and their companions, around a report. A label adds nothing."""
+        if node.tag == "LabelNode":
+            return report
         span = node.span
         code, (start, _), (body, _) = self._code[span.module], self._locate(node), self._locate(node.body)
         head = self._insert(code[: code.rindex("IN", start, body)], node.follow("opDefs/*[UID]"))

@@ -14,7 +14,7 @@ from ...traces.findings import Finding
 from ...traces.tla_trace import TlaTrace
 from ..checked_formulas import BEHAVIOUR, CONSTRAINTS
 from ..nondeterminism import find_varying_operator
-from ..syntax_tree import CONJUNCTIONS, Level, Node
+from ..syntax_tree import CONJUNCTIONS, LET_OR_LABEL, Level, Node
 from .actions import UNSATISFIED, ActionWriter, Attempts, Failure, Guard
 from .guards import is_label_test
 from .marks import Marks
@@ -27,7 +27,7 @@ def adapt_to_log(marks: Marks, is_certain: bool = False) -> None:
     Let them also follow overrides, with which a specification fills in a generic module that reads the log.
     Unless it `is_certain` that there is a log, the formulas must show one.
     """
-    formulas = marks.companions.formulas
+    formulas = marks.formulas
     roots = formulas.roots(*BEHAVIOUR, *CONSTRAINTS, "PROPERTY", "POSTCONDITION")
     formulas.raise_levels(roots)
     marks.companions.follows_overrides = True
@@ -51,7 +51,7 @@ def _is_constant_name(node: Node) -> bool:
 
 def write_constraints(marks: Marks) -> str:
     """Return the constraints on a step with print marks, except those that TLC may evaluate differently now."""
-    formulas, writer, parts = marks.companions.formulas, ActionWriter(marks, reports_primes=True, assigns=False), []
+    formulas, writer, parts = marks.formulas, ActionWriter(marks, reports_primes=True, assigns=False), []
     for keyword in CONSTRAINTS:
         is_on_step = keyword == "ACTION_CONSTRAINT"
         for callee in filter(None, map(marks.companions.find_named, formulas.config.names(keyword))):
@@ -83,7 +83,7 @@ def sort_by_progress(marks: Marks, failures: Sequence[Failure]) -> list[Failure]
     def count_conjuncts(node: Node) -> int:
         if node.builtin in CONJUNCTIONS:
             return sum(map(count_conjuncts, node.operands))
-        if node.tag in ("LetInNode", "LabelNode"):
+        if node.tag in LET_OR_LABEL:
             return count_conjuncts(node.body)
         callee = marks.companions.find_callee(node)
         return count_conjuncts(callee.body) if callee else 1

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from ...common.values import is_same
 from ...traces.findings import Finding
 from ...traces.tla_trace import TlaTrace
-from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Level, Node
+from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, LET_OR_LABEL, Level, Node
 from .actions import Action, ActionWriter, Attempts, Branching, Guard, Successor, quote_bounds
 from .companions import Callee
 from .guards import iter_branch_findings, join_some
@@ -101,9 +101,7 @@ class SpecificationWriter:
             builtin, operands = node.builtin, node.operands
             if node.level is not Level.TEMPORAL:
                 return "TRUE"
-            if node.tag == "LabelNode":
-                return write(node.body, scope, context)
-            if node.tag == "LetInNode":
+            if node.tag in LET_OR_LABEL:
                 return self.companions.write_let(node, write(node.body, scope, context))
             if builtin in CONJUNCTIONS:
                 return write_sequence(*(write(operand, scope, context) for operand in operands))
@@ -318,7 +316,7 @@ class Loop:
 
     def _iter_unfair_disjuncts(self, action: Action) -> Iterator[Finding]:
         """Yield the calls among the disjuncts of an action that are enabled, never taken, and used by no fairness."""
-        marks, formulas = self._marks, self._marks.companions.formulas
+        marks, formulas = self._marks, self._marks.formulas
         choices = (one for one in formulas.walk([action.definition]) if one.builtin in DISJUNCTIONS)
         disjuncts = {operand for one in choices for operand in one.operands} - self.enabled[action].taken_calls
         conditions = [*(one.node for one in self._writer.conditions), *self._writer.unread]

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import NamedTuple
 
 from ...common.values import format_value
 from ...traces.tla_trace import Locate
 from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Level, Node
-from .companions import Companions
+from .companions import Callee, Companions
 from .sites import Kind, Site, Sites, write_if, write_sequence
 from .value_reports import ValueReports
 
@@ -44,25 +45,35 @@ class FormulaReports:
         self.shows_parameters = False
         """Whether a comparison also shows those operands that are parameters or quantified variables."""
 
-    def write_invariant(self, body: Node) -> str:
+    def write_invariant(self, callee: Callee) -> str:
         """Return the report on each false conjunct of an invariant, or of the `[]P` or `[][A]_v` in a property."""
+        return self.write_safety(callee, "invariant", self._write_conjuncts)
+
+    def write_safety(self, callee: Callee, purpose: str, write: Callable[[Node], str]) -> str:
+        """Return the report that `write` makes on a definition; in a property, on what stands under each `[]`."""
+        return self.companions.write_call(callee, purpose, lambda body, _: self._write_always(body, purpose, write))
+
+    def _write_always(self, node: Node, purpose: str, write: Callable[[Node], str]) -> str:
+        if node.tag == "LetInNode":
+            return self.companions.write_let(node, self._write_always(node.body, purpose, write))
+        if node.level is not Level.TEMPORAL:
+            return write(node)
+        if callee := self.companions.find_callee(node):
+            return self.write_safety(callee, purpose, write)
+        temporal = [one for one in node.operands if node.builtin in CONJUNCTIONS and one.level is Level.TEMPORAL]
+        parts = node.operands if node.builtin == "[]" else temporal
+        return write_sequence(*(self._write_always(part, purpose, write) for part in parts))
+
+    def _write_conjuncts(self, body: Node) -> str:
         companions, conjuncts = self.companions, self.list_operands(body, CONJUNCTIONS)
-        if body.tag == "LetInNode":
-            return companions.write_let(body, self.write_invariant(body.body))
-        if body.level is Level.TEMPORAL:
-            if callee := companions.find_callee(body):
-                return companions.write_call(callee, "invariant", lambda inner, _: self.write_invariant(inner))
-            if body.builtin == "[]":
-                return self.write_invariant(body.operands[0])
-            temporal = [one for one in conjuncts if one is not body and one.level is Level.TEMPORAL]
-            return write_sequence(*map(self.write_invariant, temporal))
         if body.level > self.level:
             return "TRUE"
         if body.builtin == "$SquareAct":
             action, subscript = body.operands
             # The abstract variables of a refinement are expressions, which the list of steps does not show.
             changes = self.values.write_changes(subscript) if self._is_abstract(subscript) else "TRUE"
-            return write_if(companions.quote(body), "TRUE", write_sequence(changes, self.write_invariant(action)))
+            report = self._write_always(action, "invariant", self._write_conjuncts)
+            return write_if(companions.quote(body), "TRUE", write_sequence(changes, report))
         if len(conjuncts) == 1:
             return write_if(companions.quote(body), "TRUE", self._write_formula(conjuncts[0], Goal(False)))
         reports = [

@@ -70,7 +70,7 @@ class Marks:
     """Writes marks, and reads them back. A mark's `subject` is any object that says what it is about."""
 
     def __init__(self, companions: Companions, locate: Locate, level: Level = Level.STATE) -> None:
-        self.companions, self.tree = companions, companions.tree
+        self.companions, self.formulas, self.tree = companions, companions.formulas, companions.tree
         self.reports = FormulaReports(companions, locate, level)
         self.subjects: list[object] = []
         self._local = {one for outer in self.tree.all_definitions for one in outer.follow(".//opDefs/*[UID]")}
@@ -157,10 +157,6 @@ class Marks:
         finding, algorithm = self.cite(node, outcome, depth=depth), self._find_algorithm(node)
         statement = algorithm.quote_assignment(node.span.line) if algorithm else ""
         return finding._replace(expression=statement) if 0 < len(statement) <= MAX_QUOTE else finding
-
-    def is_assertion(self, node: Node) -> bool:
-        """Return whether a node calls Assert."""
-        return self.companions.formulas.origin(node) == ("TLC", "Assert")
 
     def is_translated(self, node: Node) -> bool:
         """Return whether a node stands in the translation of a PlusCal algorithm."""

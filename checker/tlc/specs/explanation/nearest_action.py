@@ -16,8 +16,7 @@ from collections.abc import Sequence
 from ...traces.action_names import GENERIC_NAME, name_action
 from ...traces.findings import LEFT_OUT, Finding
 from ...traces.tla_trace import TlaTrace
-from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Level, Node
-from .actions import EXISTS
+from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, EXISTS, LET_OR_LABEL, Level, Node
 from .marks import Marks, Scope
 from .passes import Pass, Printed
 from .reader import read_findings
@@ -36,7 +35,7 @@ def plan_nearest(marks: Marks, names: Sequence[str], trace: TlaTrace) -> dict[st
     index, companions = len(trace.actions) - 1, marks.companions
     writer = _Writer(marks, name_action(trace, index + 1))
     callees = filter(None, map(companions.find_named, names))
-    reports = [companions.write_call(one, "forbidden", lambda body, _: writer.write_property(body)) for one in callees]
+    reports = [marks.reports.write_safety(one, "forbidden", writer.write_step) for one in callees]
     report = write_sequence(marks.write("start", Scope()), *reports, marks.write(END, Scope()))
     return {name: Pass(report, [index], has_details=flag, is_extra=True) for name, flag in PASSES.items()}
 
@@ -59,17 +58,11 @@ class _Writer:
         self.marks, self.companions, self.reports = marks, marks.companions, marks.reports
         self.sites, self.name = marks.reports.sites, "" if GENERIC_NAME.fullmatch(name) else name
 
-    def write_property(self, node: Node) -> str:
-        """Return the report on each `[][A]_v` of a property that forbids the step."""
-        if node.tag == "LetInNode":
-            return self.companions.write_let(node, self.write_property(node.body))
-        if node.builtin == "$SquareAct":
-            return write_if(self.companions.quote(node), "TRUE", self._write_line(node.operands[0]))
-        if node.level is not Level.TEMPORAL:
+    def write_step(self, node: Node) -> str:
+        """Return the report on an `[A]_v` that forbids the step; none for any other formula."""
+        if node.builtin != "$SquareAct":
             return "TRUE"
-        if callee := self.companions.find_callee(node):
-            return self.companions.write_call(callee, "forbidden", lambda body, _: self.write_property(body))
-        return write_sequence(*map(self.write_property, node.operands if node.builtin in ("[]", *CONJUNCTIONS) else ()))
+        return write_if(self.companions.quote(node), "TRUE", self._write_line(node.operands[0]))
 
     def _write_line(self, node: Node, role: str = "") -> str:
         """Return the report that gives a false action a line, with its false conjuncts below it."""
@@ -91,9 +84,7 @@ class _Writer:
         companions, builtin, operands = self.companions, node.builtin, node.operands
         if node.level < Level.ACTION:
             return None
-        if node.tag == "LabelNode":
-            return self._write(node.body)
-        if node.tag == "LetInNode":
+        if node.tag in LET_OR_LABEL:
             return companions.write_let(node, self._write(node.body))
         if builtin in CONJUNCTIONS:
             conjuncts = node.flatten(CONJUNCTIONS)

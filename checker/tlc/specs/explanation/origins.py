@@ -16,6 +16,7 @@ from ...common.values import Function, is_same
 from ...traces.action_names import GENERIC_NAME
 from ...traces.findings import Finding
 from ...traces.tla_trace import TlaTrace
+from ..checked_formulas import ASSERT
 from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Level, Node
 from .actions import FORKS, Assignment, Guard, Successor, list_assignments, read_attempts
 from .guards import is_label_test, join_some
@@ -47,8 +48,7 @@ class Origins:
         """The steps that TLC was asked to take again, and did not."""
         self._is_translation = any(is_label_test(marks, one) for one in marks.subjects if isinstance(one, Guard))
         conjuncts = {one.conjunct.node for one in list_assignments(marks)}
-        identities = {node for node in conjuncts if IDENTITY.fullmatch(marks.companions.abridge(node))}
-        self._identities = identities
+        self._identities = identities = {one for one in conjuncts if IDENTITY.fullmatch(marks.companions.abridge(one))}
         self._like_unchanged = identities if self._is_translation or len(identities) > MAX_IDENTITIES else set()
 
     def slice_variables(self, findings: Sequence[Finding]) -> list[str]:
@@ -56,7 +56,7 @@ class Origins:
         variables = list_shown_variables(self._marks, findings)
         for variable in variables:
             ran = [one.conjunct for one in self._find_executed(variable).values() if not self._keeps(one)]
-            read = self._marks.reports.values.list_variables(*(node for one in ran for node in one.list_inputs()))
+            read = self._marks.formulas.list_variables(*(node for one in ran for node in one.list_inputs()))
             variables += [name for name in read if name not in variables]
         return [name for name in variables if not (self._is_translation and name == "pc")]  # every label assigns pc
 
@@ -158,14 +158,14 @@ class Origins:
 
     def list_executed_lines(self) -> dict[int, tuple[str, ...]]:
         """Return for each step the places, as file:line, of its assignments and of the calls and tests before them."""
-        marks, steps = self._marks, {}
+        marks, origin, steps = self._marks, self._marks.formulas.origin, {}
         for number, ran in self._ran.items():
             nodes = set[Node]()
             for conjunct in (one.conjunct for one in ran):
                 path = conjunct.path if conjunct.path[0].builtin else conjunct.path[1:]  # without the Next of Spec
                 parts = [part for one in path for part in one.flatten(CONJUNCTIONS)]
                 calls = (part for part in parts if part.operator is not None and not part.builtin)
-                nodes.update(call for call in calls if marks.is_assertion(call) or not marks.is_translated(call))
+                nodes.update(one for one in calls if origin(one) == ASSERT or not marks.is_translated(one))
                 nodes.update((part for part in parts if part.level < Level.ACTION), conjunct.list_inputs())
             lines = {(node.span.module, line) for node in nodes for line in _find_certain_lines(node)}
             places = (marks.reports.locate(*line).partition(" (")[0] for line in sorted(lines))
@@ -258,7 +258,7 @@ class Origins:
                     continue
                 outcome = f"was {str(is_true).lower()} in {self.name_step(step)}"
                 call = pending.pop(branching).scope.calls[-1]
-                if marks.companions.formulas.symbol_of(call) not in (None, branching.label.definition):
+                if marks.formulas.symbol_of(call) not in (None, branching.label.definition):
                     outcome += f", in the call `{abridge(call)}` at {marks.locate(call)}"
                 yield marks.cite(branching.node, outcome, "the condition of an assignment that was skipped", depth=1)
 

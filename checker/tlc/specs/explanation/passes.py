@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 from typing import NamedTuple
 
 from ...common.values import Value
@@ -17,7 +16,8 @@ from ...traces.tla_trace import State
 from ..probe_module import configure_probe, extend_module, format_probe_data
 from ..spec_errors import explain_failed_run
 from ..spec_tools import Search, Tools
-from ..workspace import Module, Workspace
+from ..workspace import Workspace
+from .companions import Callee
 from .marks import MARK_DEFINITIONS, Mark, Marks, Scope
 from .sites import PRINTING_MODULE, write_sequence
 
@@ -101,20 +101,24 @@ def run_passes(
     return {name: {} for name in passes} | dict(zip(passes, results, strict=False))
 
 
+def find_checked(marks: Marks, name: str) -> Callee:
+    """Return the definition of a formula that the configuration names. Raises NoExplanation."""
+    if callee := marks.companions.find_named(name):
+        return callee
+    raise NoExplanation("its definition was not found in your modules")
+
+
 def add_printing_module(workspace: Workspace) -> None:
     """Add the module with the operators that reports and print marks use."""
-    text = PRINTING_MODULE.removesuffix("====") + MARK_DEFINITIONS + "===="
-    workspace.modules["PrecedePrinting"] = Module(Path("PrecedePrinting.tla"), text)
+    workspace.add_module(PRINTING_MODULE.removesuffix("====") + MARK_DEFINITIONS + "====")
 
 
 def _add_states_module(probe: Search, data: dict[str, Value], definitions: Sequence[str]) -> None:
     """Give the root module a definition for each value of `data`, and let TLC explore PrecedeInit and PrecedeNext."""
     constants: dict[str, str] = {}
-    values = [f"{name} == {format_probe_data(value, probe, constants)}" for name, value in data.items()]
     lines = ["---- MODULE PrecedeLastState ----", "EXTENDS PrecedePrinting"]
     lines += [f"LOCAL INSTANCE {one}" for one in ("TLC", "Integers", "Sequences")]
-    lines += [*(f"CONSTANT {constant}" for constant in constants.values()), *values, *definitions, "===="]
-    probe.workspace.modules["PrecedeLastState"] = Module(Path("PrecedeLastState.tla"), "\n".join(lines))
+    probe.workspace.add_module("\n".join([*lines, format_probe_data(data, probe, constants), *definitions, "===="]))
     add_printing_module(probe.workspace)
     extend_module(probe.workspace.modules[probe.workspace.root], "PrecedeLastState")
     configure_probe(probe.config, constants)
@@ -135,7 +139,7 @@ def _define_tasks(search: Search, marks: Marks, states: Sequence[State], passes:
         for index in one.indices
     ]
     following = "PrecedeFollowing(p_task) == {p_task + 1} \\cap DOMAIN PrecedeTasks"
-    _add_states_module(search, {"PrecedeStates": rows, "PrecedeTasks": (*tasks, (0, 1, 1, 1))}, [following])
+    _add_states_module(search, {"States": rows, "Tasks": (*tasks, (0, 1, 1, 1))}, [following])
     step = _assign_state(variables, "PrecedeTasks[precede_task][3]", "'")
     # As a conjunct of an action, TLC would try every witness of an \E. As a condition, it stops at the first.
     branches = [

@@ -8,7 +8,6 @@ goes on. At the end it evaluates a report formula on the postcondition.
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import NamedTuple
 
 from ...common.config_file import ConfigFile
@@ -20,12 +19,11 @@ from ..nondeterminism import SET, find_drawing_operator, list_statistics
 from ..probe_module import extend_module
 from ..spec_errors import explain_failed_run
 from ..spec_tools import Search, Tools
-from ..syntax_tree import CONJUNCTIONS, Node
-from ..workspace import Module
+from ..syntax_tree import CONJUNCTIONS
 from .companions import Companions
 from .dead_ends import adapt_to_log
 from .marks import Marks, Scope
-from .passes import NoExplanation, add_printing_module
+from .passes import NoExplanation, add_printing_module, find_checked
 from .sites import write_sequence
 
 DEPTH_MODULE = r"""---- MODULE PrecedeDepth ----
@@ -63,7 +61,7 @@ def is_about_depth(formulas: CheckedFormulas, failure: Failure) -> bool:
     These are the two ways to say that some run gets to the end of a log.
     """
     statistic = {"postcondition": "diameter", "liveness": "queue"}.get(failure.kind)
-    return statistic in list_statistics(formulas, _find_bodies(formulas, failure.name))
+    return statistic in list_statistics(formulas, formulas.find_bodies(failure.name))
 
 
 def repeat_search(
@@ -74,7 +72,7 @@ def repeat_search(
 
     Raises NoExplanation, or EnvironmentProblem.
     """
-    roots = formulas.roots(*BEHAVIOUR, *CONSTRAINTS) + _find_bodies(formulas, failure.name)
+    roots = formulas.roots(*BEHAVIOUR, *CONSTRAINTS) + formulas.find_bodies(failure.name)
     if operator := find_drawing_operator(formulas, roots):
         raise NoExplanation(f"the specification uses {operator}, so a second search may differ")
     depth = first.output.depth or 1 if formulas.tree.variables and is_about_depth(formulas, failure) else None
@@ -96,7 +94,7 @@ def repeat_search(
 
 def _has_right_depth(formulas: CheckedFormulas, marks: Marks, failure: Failure, findings: list[Finding]) -> bool:
     """Return whether a postcondition is false only in conjuncts that do not read the depth. Then no log is rejected."""
-    bodies = _find_bodies(formulas, failure.name)
+    bodies = formulas.find_bodies(failure.name)
     if failure.kind != "postcondition" or len(bodies) != 1:
         return False
     conjuncts = marks.reports.list_operands(bodies[0], CONJUNCTIONS)
@@ -109,10 +107,6 @@ def _has_right_depth(formulas: CheckedFormulas, marks: Marks, failure: Failure, 
     return bool(false_conjuncts) and "diameter" not in list_statistics(formulas, false_conjuncts)
 
 
-def _find_bodies(formulas: CheckedFormulas, name: str) -> list[Node]:
-    return formulas.meanings(formulas.tree.symbols[name]) if name in formulas.tree.symbols else []
-
-
 def _prepare_search(
     first: Search, formulas: CheckedFormulas, failure: Failure, depth: int | None, locate: Locate
 ) -> tuple[Search, Marks]:
@@ -122,14 +116,16 @@ def _prepare_search(
     marks = Marks(Companions(formulas, workspace), locate)
     adapt_to_log(marks, is_certain=True)
     start = marks.write("start", Scope(), "PrecedeDeepest(0)")
-    report = _write_report(marks, failure.name) if failure.kind == "postcondition" else "TRUE"
+    is_postcondition = failure.kind == "postcondition"
+    report = marks.reports.write_invariant(find_checked(marks, failure.name)) if is_postcondition else "TRUE"
     marks.companions.insert_all(config)
     add_printing_module(workspace)
-    workspace.modules["PrecedeDepth"] = Module(Path("PrecedeDepth.tla"), DEPTH_MODULE)
+    workspace.add_module(DEPTH_MODULE)
     extend_module(workspace.modules[workspace.root], "PrecedeDepth")
     # TLC has checked these formulas already. But one that writes a register may do so for the postcondition.
     for keyword in ("INVARIANT", "PROPERTY"):
-        config.replace(keyword, [name for name in config.names(keyword) if _writes_register(formulas, name)])
+        writers = [name for name in config.names(keyword) if formulas.uses(SET, *formulas.find_bodies(name))]
+        config.replace(keyword, writers)
     for keyword in ("ALIAS", "_POSSIBLE"):
         config.replace(keyword)
     _define(search, "POSTCONDITION", write_sequence(start, report))
@@ -140,17 +136,6 @@ def _prepare_search(
         _define(search, "ACTION_CONSTRAINT", *config.names("ACTION_CONSTRAINT"), f"PrecedeAdmitStep({variable})")
         _define(search, "INVARIANT", *config.names("INVARIANT"), f"PrecedeIsNotFirst({depth}, {variable})")
     return search, marks
-
-
-def _write_report(marks: Marks, name: str) -> str:
-    callee = marks.companions.find_named(name)
-    if callee is None:
-        raise NoExplanation("its definition was not found in your modules")
-    return marks.companions.write_call(callee, "invariant", lambda body, _: marks.reports.write_invariant(body))
-
-
-def _writes_register(formulas: CheckedFormulas, name: str) -> bool:
-    return any(formulas.origin(node) == SET for node in formulas.walk(_find_bodies(formulas, name)))
 
 
 def _define(search: Search, keyword: str, *conjuncts: str) -> None:

@@ -131,7 +131,7 @@ def _plan_history(action: str, trace: TlaTrace, stuck_from: int) -> dict[str, Pa
 
 def _find_configured(marks: Marks, keyword: str) -> Callee | None:
     """Return the definition that the configuration names after a keyword."""
-    return marks.companions.find_named(next(iter(marks.companions.formulas.config.names(keyword)), ""))
+    return marks.companions.find_named(next(iter(marks.formulas.config.names(keyword)), ""))
 
 
 def write_action(writer: ActionWriter) -> str:
@@ -153,7 +153,7 @@ def _mark_successor(marks: Marks, action: str) -> str:
 
 def _write_properties(marks: Marks, trace: TlaTrace) -> list[Written]:
     """Return the violated property; or all, if TLC has not said which it is. Raises NoExplanation."""
-    names, properties = marks.companions.formulas.config.names("PROPERTY"), []
+    names, properties = marks.formulas.config.names("PROPERTY"), []
     for name in [trace.failure.name] if trace.failure and trace.failure.name in names else names:
         if callee := marks.companions.find_named(name):
             with suppress(UnsupportedFormula):

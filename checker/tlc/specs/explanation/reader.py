@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from precede.checker.support.progress import counted, join_with_and
-from ...common.values import Function, Symbol, TlaParseError, Value, format_value, is_same, list_pairs, parse_value
+from ...common.values import Function, Symbol, TlaParseError, Value, format_value, is_same, list_pairs, parse_variable
 from ...traces.changes import format_index
 from ...traces.findings import LEFT_OUT, MAX_NAME, Finding, shorten
 from ...traces.tla_trace import State
@@ -61,7 +61,7 @@ def read_findings(printed: str, sites: Sequence[Site], states: Sequence[State], 
     reader = _Reader(states, level)
     for number, text in PRINTED_VALUE.findall(printed):
         try:
-            value = parse_value(text)
+            value = parse_variable(text)  # its cache helps, since many reports print the same large value
         except TlaParseError:  # a set that TLC does not enumerate
             value = Symbol(" ".join(text.split()))
         reader.read(sites[int(number)], value)

@@ -88,12 +88,12 @@ class Relevance:
 
     def _find_assignments(self, formulas: Sequence[Node]) -> dict[Assignment, int]:
         """Return the assignments that may change some formulas, each with the number of strings that it shares."""
-        variables = {*self._marks.reports.values.list_variables(*formulas), UNKNOWN_VARIABLE} if formulas else set()
+        variables = {*self._marks.formulas.list_variables(*formulas), UNKNOWN_VARIABLE} if formulas else set()
         wanted = self._collect_strings(formulas)
         return {one: len(wanted & own) for one, own in self._assignments.items() if variables & set(one.variables)}
 
     def _collect_strings(self, formulas: Sequence[Node]) -> set[str | None]:
-        return {part.findtext("StringValue") for part in self._marks.companions.formulas.walk(formulas)} - {None}
+        return {part.findtext("StringValue") for part in self._marks.formulas.walk(formulas)} - {None}
 
 
 def is_fault(action: Action) -> bool:

@@ -19,10 +19,9 @@ from ..syntax_tree import Level
 from .actions import ActionWriter
 from .brief import Explanation
 from .companions import Companions
-from .formula_reports import FormulaReports
 from .marks import Marks, Scope
 from .nearest_action import describe_nearest, plan_nearest
-from .passes import INCOMPLETE, NoExplanation, NothingFalse, Pass, run_passes
+from .passes import INCOMPLETE, NoExplanation, NothingFalse, Pass, find_checked, run_passes
 from .progress import explain_assertion, explain_dead_end, explain_liveness, plan_assignments, write_action
 from .reader import read_findings
 from .reasons import Steps, add_explanation, build_reason, read_history
@@ -110,7 +109,7 @@ def _explain_invariant(
     # TLC does not always say which of several properties forbids a step. The report on a true one is empty.
     names = probe.config.names("PROPERTY") if is_step and name not in marks.tree.symbols else [name]
     start, end = (marks.write(subject, Scope()) for subject in ("start", "end"))
-    report = write_sequence(start, *(_write_report(reports, name) for name in names), end)
+    report = write_sequence(start, *(_write_report(marks, name) for name in names), end)
     passes = {"report": Pass(report, [index], has_details=True)}
     passes |= plan_nearest(marks, names, trace) if is_step and follows_steps else {}
     passes |= plan_assignments(write_action(ActionWriter(marks)), trace) if follows_steps else {}
@@ -128,12 +127,9 @@ def _explain_invariant(
     return Explanation(reason, why, len(trace.actions)), steps
 
 
-def _write_report(reports: FormulaReports, name: str) -> str:
+def _write_report(marks: Marks, name: str) -> str:
     """Return the report on the invariant or property with this name. Raises NoExplanation."""
-    companions, formulas = reports.companions, reports.companions.formulas
-    callee = companions.find_named(name)
-    if callee is None:
-        raise NoExplanation("its definition was not found in your modules")
-    if operator := find_varying_operator(formulas, [callee.body]):
+    callee = find_checked(marks, name)
+    if operator := find_varying_operator(marks.formulas, [callee.body]):
         raise NoExplanation(f"it uses {operator}, whose value the counterexample does not show")
-    return companions.write_call(callee, "invariant", lambda body, _: reports.write_invariant(body))
+    return marks.reports.write_invariant(callee)

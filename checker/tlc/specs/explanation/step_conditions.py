@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator
 
 from ...traces.findings import CONDITIONS, Finding
 from ...traces.tla_trace import TlaTrace
-from ..syntax_tree import Level
-from .actions import EXISTS, StepCondition
+from ..syntax_tree import EXISTS, Level
+from .actions import StepCondition
 from .brief import abridge
 from .marks import Marks, indent
 from .origins import Origins, read_steps

@@ -130,7 +130,7 @@ def _describe_end(
             phrases[f"`{value.expression}` = {value.outcome.removeprefix('is ')}"] = origins.find_setter(value)
     if not phrases:
         return None
-    variables = marks.reports.values.list_variables(*(node for one in failures for node in one.guard.list_inputs()))
+    variables = marks.formulas.list_variables(*(node for one in failures for node in one.guard.list_inputs()))
     (first, setter), *others = phrases.items()
     place = origins.cite_setter(*setter).location if setter else ""
     if not others and len(variables) == 1:

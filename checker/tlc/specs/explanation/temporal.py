@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from ...traces.findings import Finding
 from ...traces.tla_trace import TlaTrace
-from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Level, Node
+from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, LET_OR_LABEL, Level, Node
 from .companions import Callee
 from .fairness import FAIRNESS, find_temporal_callee, name_state, quote_fair_step
 from .marks import Case, Marks, Scope, indent
@@ -85,9 +85,7 @@ class PropertyWriter:
         builtin, operands = node.builtin, node.operands
         if node.level is not Level.TEMPORAL:
             return self._write_atom(node, scope)
-        if node.tag == "LabelNode":
-            return self._write(node.body, scope)
-        if node.tag == "LetInNode":
+        if node.tag in LET_OR_LABEL:
             formula, text = self._write(node.body, scope)
             return formula, self.companions.write_let(node, text)
         if builtin in ("$BoundedForall", "$BoundedExists"):

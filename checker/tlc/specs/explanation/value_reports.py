@@ -101,12 +101,8 @@ class ValueReports:
 
     def write_variables(self, node: Node) -> str:
         """Return the report that names the variables which an expression may read."""
-        return write_sequence(*(self.sites.write_print(Site(Kind.VARIABLE, one)) for one in self.list_variables(node)))
-
-    def list_variables(self, *nodes: Node) -> list[str]:
-        """Return the variables of the state that these expressions may read."""
-        symbols = {self.formulas.symbol_of(one) for one in self.formulas.walk(nodes)}
-        return [name for name in self.tree.variables if self.tree.symbols[name] in symbols]
+        variables = self.formulas.list_variables(node)
+        return write_sequence(*(self.sites.write_print(Site(Kind.VARIABLE, one)) for one in variables))
 
     def write_arguments(self, callee: Callee) -> str:
         """Return the report on the parameters of a call, except those that just pass on a bound variable's name."""
