@@ -83,3 +83,25 @@ def test_the_field_in_which_records_of_one_position_differ_is_named(run):
 def test_sorting_by_time_is_not_advised_while_the_times_rise(run):
     code, lines = run("watch.log --sequence version")
     assert code == 12 and not any("--order time" in line for line in lines)
+
+
+@pytest.mark.parametrize(("twin", "exit_code"), [("ok", 0), ("bad", 12)])
+@pytest.mark.parametrize(
+    ("name", "field"), [("heads", "receipt"), ("rpc", "params.result.number"), ("monitor", "note"), ("fetch", "offset")]
+)
+def test_two_swapped_records_are_found_in_the_output_of_a_client(name, field, twin, exit_code):
+    assert audit(f"{name}-{twin}.log", sequence=field).exit_code == exit_code
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("twin", "exit_code"), [("ok", 0), ("bad", 12)])
+def test_bare_numbers_need_a_parser(twin, exit_code, run):
+    assert run(f"bare-{twin}.log --sequence number")[0] == 153
+    assert audit(f"bare-{twin}.log", sequence="number", parser=r"(?<number>\d+)").exit_code == exit_code
+
+
+@pytest.mark.slow
+def test_the_advice_for_a_browsers_console_finds_the_swap(run):
+    code, lines = run("console-bad.log --sequence got")
+    assert code == 3 and run(next(line for line in lines if "precede audit" in line))[0] == 12
+    assert run("console-ok.log --sequence got")[0] == 0
