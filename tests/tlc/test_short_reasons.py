@@ -106,6 +106,25 @@ class TestWithTlc:
         result = check("Lazy", invariant="Short")
         assert (result.exit_code, result.caveats) == (12, ())
 
+    def test_a_log_that_differs_has_the_computed_and_the_logged_value_first(self):
+        reason = check("Meter", property="Matched", deadlock=False).trace.brief
+        assert [one.text for one in reason[1:3]] == ['`used\'["a"]` is 7', "`Log[3].now` is 9"]
+
+    def test_a_value_behind_a_let_is_not_dated_to_a_step_that_did_not_set_it(self):
+        (load,) = [one for one in check("Desks", invariant="Light").trace.brief if one.expression == "r.load"]
+        assert load.outcome == "is 5" and load.step in (None, 1)
+
+    def test_the_verdict_shows_that_a_defined_invariant_was_not_checked(self):
+        assert str(check("Scan")).startswith("holds: no deadlock\n")
+
+    def test_a_failed_assertion_has_the_value_and_its_assignment(self):
+        reason = [one.text for one in check("Wire").trace.brief]
+        assert reason[1:] == ["`cash` is -3", "`cash := cash - 4` ran in step 4, `Pay(2)`"]
+
+    def test_a_variable_that_the_specification_omits_is_named(self):
+        result = check("Half")
+        assert result.verdict == "error" and "mail = null" in result.failure.name
+
     def test_the_page_marks_a_call_and_no_false_disjunct(self):
         (section,) = build_tla_document(check("Voter", invariant="sent = {}").trace)["pane"]["sections"]
         assert [line for _, line in section["lines"]] == [7, 8, 9, 3]

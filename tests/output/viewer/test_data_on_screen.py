@@ -21,6 +21,7 @@ from tests.common.support.browser import click, click_button, emulate_screen, fi
 pytestmark = pytest.mark.external
 ROOT = Path(__file__).parents[3]
 CASES = ROOT / "tests/cases/pages"
+MAILROOM = ROOT / "tests/cases/strict/mailroom.py"
 TAB, ENTER, PAGE_DOWN, DOWN = "\ue004", "\ue007", "\ue00f", "\ue015"  # WebDriver's codes
 
 
@@ -79,11 +80,33 @@ def test_the_redundant_entry_is_marked_and_a_removed_one_says_why(opened, ks):
 
 
 def test_a_run_beyond_the_bound_says_so_and_shows_the_dropped_entry(opened):
-    model = f"{ROOT}/tests/cases/strict/mailroom.py:SmallTray"
+    model = f"{MAILROOM}:SmallTray"
     browser = opened(build_document(check(model, sends=2, strict=True).trace, model=model, ahead=0))
     assert "lies outside the bound" in text(browser, "body") and texts(browser, ".state .gone") == ["1.2"]
     assert "mailroom.py:68" in text(browser, ".story-card") and "mailroom.py:4" not in text(browser, ".story-card")
     assert texts(browser, ".state .new") == ["1"] and not find(browser, ".state .tested-part")
+
+
+@pytest.mark.parametrize(
+    ("name", "options", "said"),
+    [
+        ("OnePass", {"sends": 3}, "mailroom.py:33"),
+        ("FourOnly", {"processes": 5, "sends": 2}, "mailroom.py:62"),
+        ("Right", {"sends": 3, "property": f"{MAILROOM}:short_queue"}, "len(state.pending) = 2"),
+    ],
+)
+def test_the_first_screen_has_the_cause_in_a_model_with_objects(opened, name, options, said):
+    model = f"{MAILROOM}:{name}"
+    browser = opened(build_document(check(model, **options).trace, model=model, ahead=0))
+    assert said in text(browser, ".story-card") and len(find(browser, ".state")) == options.get("processes", 3)
+    assert list_out_of_sight(browser, ".verdict", ".deciding:first-of-type", ".state") == []
+
+
+def test_markup_in_states_headers_and_source_stays_text(opened):
+    model = str(CASES / "markup.py")
+    browser = opened(build_document(check(model, sends=2).trace, model=model, ahead=0))
+    assert "</script><h1>big</h1>" in text(browser, ".states-card") and "<u>head</u>" in text(browser, ".carried")
+    assert "<b>markup</b>" in text(browser, ".code") and len(find(browser, "h1, u, .value i")) == 1
 
 
 def test_a_removal_that_is_not_explained_says_so(opened, monkeypatch):
@@ -163,7 +186,7 @@ def test_a_users_tuple_gets_no_meaning(opened, ks):
 
 
 def test_a_short_example_opens_with_its_whole_run_in_view(opened):
-    model = load_model(f"{ROOT}/tests/cases/strict/mailroom.py:Right")
+    model = load_model(f"{MAILROOM}:Right")
     browser = opened(build_example_document(model, Bounds(3, 4, dests="broadcast"), None))
     assert browser.execute_script("return document.querySelector('.scroll').scrollLeft") == 0
 

@@ -1,5 +1,8 @@
 """Tests of the lines and reasons that a page gives for a removed entry."""
 
+import re
+from collections import defaultdict
+
 import pytest
 
 from precede.checker.core.bounds import Bounds
@@ -64,3 +67,27 @@ def test_a_paper_removes_only_in_its_steps_for_that_and_never_what_is_required(m
     assert {str(label).split()[0] for removal in removals for _, _, label, _ in removal["lines"]} <= set(steps.split())
     beginnings = {reason.split()[0] for removal in removals for reason in removal["reasons"]}
     assert beginnings == (set() if model == "gk" else {"because"})
+
+
+@pytest.mark.parametrize("model", ["ks", "jang"])
+def test_each_reason_for_a_removal_lies_in_the_causal_past_of_its_process(model):
+    trace = random_trace(model, Bounds(4, 12), 40, 1)
+    document = build_document(trace, ahead=0, with_source=False)
+    pasts, sends, kinds = defaultdict(set), {}, set()  # a past has messages, and (message, process) for deliveries
+    for number, step in enumerate(trace.steps, 1):
+        past = pasts[step.process]
+        if step.is_send:
+            sends[step.id] = set(past), step.message.dests
+            past.add(step.id)
+        for message, at in step.delivered:
+            past |= sends[message][0] | {message, (message, at)}
+        for removal in (document["values"][index] for index in document["removals"].get(number, ())):
+            message = tuple(removal["item"][0] if model == "ks" else removal["item"][:2])
+            for reason in removal["reasons"]:
+                *later, at = map(int, re.findall(r"\d+", reason))
+                kinds.add(re.sub(r"[\d.]+", "N", reason))
+                if later := tuple(later):
+                    assert later in past and message in sends[later][0] and at in sends[later][1]
+                else:
+                    assert (message, at) in past
+    assert kinds == {"because its delivery at N is known", "because N stands for it at N"}
