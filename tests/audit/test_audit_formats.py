@@ -8,6 +8,7 @@ and 153 unreadable input. `doubts` lists the reasons why an audit is incomplete.
 import gzip
 import json
 import random
+from itertools import islice
 from pathlib import Path
 
 import pyarrow as pa
@@ -18,6 +19,7 @@ from hypothesis import strategies as st
 import precede
 from precede.checker.audit import runner
 from precede.checker.audit.readers import detection
+from precede.checker.audit.readers.encodings import read_chunks
 from precede.checker.audit.readers.sources import ReadOptions
 from precede.checker.audit.readers.times import parse_times
 from precede.checker.audit.readers.vocabulary import Vocabulary
@@ -290,9 +292,13 @@ def test_an_empty_list_of_destinations_is_a_broadcast(tmp_path):
     assert audit_text(tmp_path, TRIANGLE.replace('["c"]', "[]")).exit_code == 12
 
 
-def test_a_gzip_bomb_is_refused(tmp_path):
+def test_a_gzip_bomb_is_refused_within_three_blocks(tmp_path):
+    bomb = gzip.compress((b"a sends m1".ljust(9_999) + b"\n") * 500) * 100
     with pytest.raises(EnvironmentProblem, match="300 times its size"):
-        audit_text(tmp_path, gzip.compress((b"a sends m1".ljust(999) + b"\n") * 5_000) * 100)
+        audit_text(tmp_path, bomb)
+    (tmp_path / "bomb.gz").write_bytes(bomb)
+    with pytest.raises(EnvironmentProblem, match="300 times its size"):
+        list(islice(read_chunks(tmp_path / "bomb.gz"), 3))
 
 
 def test_a_field_name_with_invalid_unicode_affects_only_its_line(tmp_path):

@@ -23,6 +23,7 @@ MAX_TEXT_SIZE = 512 * 2**20
 """The most characters in a log that must be held in memory as one string."""
 MAX_GZIP_RATIO = 300
 """The largest compression ratio accepted for a file, beyond its first block."""
+MAX_READ_AHEAD = 8 * 2**10
 GZIP_MAGIC = b"\x1f\x8b"
 COMPRESSIONS = {
     "gzip": (re.escape(GZIP_MAGIC), "gzip"),
@@ -66,6 +67,16 @@ def name_compression(head: bytes) -> str | None:
     return next((name for name, (start, _) in COMPRESSIONS.items() if re.match(start, head)), None)
 
 
+class _ShortReads(io.RawIOBase):
+    """Keeps a decompressor from reading far ahead, as newer Pythons do. The file's position then tells the ratio."""
+
+    def __init__(self, file: io.BufferedReader) -> None:
+        self._file = file
+
+    def read(self, size: int = -1) -> bytes:
+        return self._file.read(min(size, MAX_READ_AHEAD))
+
+
 @contextmanager
 def unpack(file: io.BufferedReader, path: LogPath) -> Iterator[Any]:
     """Provide the uncompressed bytes of an open file. Raises EnvironmentProblem, also while they are read."""
@@ -83,7 +94,7 @@ def unpack(file: io.BufferedReader, path: LogPath) -> Iterator[Any]:
         raise EnvironmentProblem(f"{path}: {cause}; unpack a copy, and audit that") from None
     own_error: type[Exception] = getattr(module, "LZMAError", getattr(module, "ZstdError", zlib.error))
     try:
-        yield module.open(file)
+        yield module.open(_ShortReads(file))
     except (EOFError, OSError, own_error) as error:
         if getattr(error, "errno", None):  # the disk or the network has failed
             raise
