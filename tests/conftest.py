@@ -159,8 +159,10 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 
 
 def pytest_sessionfinish() -> None:
-    """End the shared session."""
+    """End the shared session, and free the tests' garbage before the five seconds that xdist gives a worker to exit."""
     shared_spark.end()
+    gc.collect()
+    gc.freeze()
 
 
 @pytest.fixture(scope="session")
