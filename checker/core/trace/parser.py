@@ -183,12 +183,12 @@ def _parse_violation(top: JsonFields, bounds: Bounds, is_version_1: bool) -> Vio
 def _parse_failing_step(violation: JsonFields, bounds: Bounds) -> FailingStep:
     fields, processes = violation.object("failing_step"), bounds.processes
     message, process = fields.optional_message("message", processes), fields.optional_integer("process", 1, processes)
-    event = _parse_failing_event(fields.object("event"), message, processes) if "event" in fields.names() else None
+    event = parse_event_record(fields.object("event"), message, processes) if "event" in fields.names() else None
     return FailingStep(fields.string("label"), message, process, event)
 
 
-def _parse_failing_event(fields: JsonFields, message: MessageId | None, n: int) -> Event:
-    """Parse the event of a failing step, which receives `message`, if any."""
+def parse_event_record(fields: JsonFields, message: MessageId | None, n: int) -> Event:
+    """Parse an event among `n` processes. A receipt gets `message`. Raises TraceFormatError."""
     kind, alternative = fields.choice("kind", STEP_KINDS), fields.integer("alternative", 0, MAX_ALTERNATIVE)
     if kind == "joint":
         return JointEvent(alternative)

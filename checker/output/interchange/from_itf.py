@@ -15,20 +15,11 @@ from pathlib import Path
 from typing import Any
 
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.result import (
-    Counterexample,
-    Event,
-    FaultEvent,
-    InternalEvent,
-    JointEvent,
-    ReceiveEvent,
-    SendEvent,
-)
-from precede.checker.core.semantics.system import FAULT_KINDS
+from precede.checker.core.result import Counterexample, Event
 from precede.checker.core.trace import Trace, record_trace
 from precede.checker.core.trace.data import MAX_STEPS
 from precede.checker.core.trace.fields import JsonFields, TraceFormatError
-from precede.checker.core.trace.parser import parse_trace
+from precede.checker.core.trace.parser import parse_event_record, parse_trace
 from precede.checker.core.trace.replay import load_trace_model, replay, start_run
 from precede.checker.core.trace.values import printable
 from precede.checker.support.errors import EnvironmentProblem
@@ -80,7 +71,7 @@ def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Tra
     try:
         metadata = _parse_metadata(itf)
         schedule = tuple(
-            _parse_event(_event_fields(state, f"states[{i}].event"), metadata.bounds.processes)
+            _parse_event(state, f"states[{i}].event", metadata.bounds.processes)
             for i, state in enumerate(itf["states"][1:], 1)
         )
     except TraceFormatError as error:
@@ -134,32 +125,15 @@ def _is_absent_or_in(value: object, allowed: range) -> bool:
     return value is None or (type(value) is int and value in allowed)
 
 
-def _event_fields(state: dict[str, Any], where: str) -> JsonFields:
-    """Return the fields of a state's `event` record. Other tools may encode its integers differently."""
+def _parse_event(state: dict[str, Any], where: str, processes: int) -> Event:
+    """Parse a state's `event` record. TLA+ has no null, so 0 stands for no sender, and "none" for no message."""
     event = _parse_value(state.get("event"))
     if not isinstance(event, Function):
         raise TraceFormatError(f"{where}: must be a record")
-    fields = {str(name): sorted(part) if isinstance(part, frozenset) else part for name, part in event.pairs}
-    return JsonFields(fields, where)
-
-
-def _parse_event(fields: JsonFields, processes: int) -> Event:
-    kind = fields.string("kind")
-    alternative = fields.integer("alternative", 0, 10**6)
-    if kind == "joint":
-        return JointEvent(alternative)
-    process = fields.integer("process", 1, processes)
-    if kind == "internal":
-        return InternalEvent(process, alternative)
-    if kind == "send":
-        return SendEvent(process, frozenset(fields.integers("dests", 1, processes)), alternative)
-    sender, place = fields.integer("sender", 0, processes) or None, fields.integer("place", 0, 100_000)
-    if kind == "receive":
-        message = None if fields.string("message") == "none" else fields.message("message", processes)
-        return ReceiveEvent(process, message, alternative, sender, place)
-    if kind in FAULT_KINDS:
-        return FaultEvent(kind, process, sender, place)
-    raise TraceFormatError(f"{fields.where}.kind: must be send, receive, internal, joint or a fault")
+    record = {str(name): sorted(part) if isinstance(part, frozenset) else part for name, part in event.pairs}
+    fields = JsonFields(record | {"sender": None} if record.get("sender") == 0 else record, where)
+    has_message = fields.string("kind") == "receive" and fields.string("message") != "none"
+    return parse_event_record(fields, fields.message("message", processes) if has_message else None, processes)
 
 
 def _check_states(trace: Trace, itf: dict[str, Any]) -> None:

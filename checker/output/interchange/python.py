@@ -13,6 +13,7 @@ from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import printable
 from precede.checker.papers.properties import CLAIMS
+from precede.checker.search.directed.scenario_export import reading_arguments, setting_arguments
 from precede.checker.support.errors import UsageError
 from precede.models.catalog import CATALOG
 from precede.models.wrapped import WRAPPERS
@@ -68,8 +69,6 @@ def to_python(trace: Trace, model: str | None = None) -> str:
         about_violation = f". {_docstring_safe(violation.property)}: {_docstring_safe(violation.explanation)}"
     # The script imports these classes, and an import needs a name even if the run has no step.
     event_classes = {type(event).__name__ for event in trace.schedule} or {"SendEvent"}
-    readings = [f"{id}{letter}" for id, letter in trace.readings.items()]
-    settings = [f"{name}={_format_setting(value)}" for name, value in trace.settings.items() if value != []]
     text = _TEMPLATE.format(
         title=_docstring_safe(trace.title or trace.model),
         steps=f"{len(trace.steps)} steps, found by {_docstring_safe(trace.source)}",
@@ -78,8 +77,8 @@ def to_python(trace: Trace, model: str | None = None) -> str:
         more=_scenario_source(trace),
         bounds=_bounds_source(trace.bounds),
         model=model or trace.model,
-        readings=readings,
-        settings=settings,
+        readings=reading_arguments(trace),
+        settings=setting_arguments(trace),
         scenario=", scenario" if trace.scenario else "",
         schedule="\n".join(f"    {_event_source(event)}," for event in trace.schedule),
         stuck=_deadlock_assertion(trace),
@@ -145,13 +144,6 @@ def _value_source(value: object) -> str:
     if isinstance(value, tuple):
         return f"({''.join(f'{_value_source(part)}, ' for part in value)})"
     return repr(value)
-
-
-def _format_setting(value: object) -> str:
-    """Format a parameter as the `--set` option expects it."""
-    if isinstance(value, list):
-        return ";".join(",".join(map(str, part["set"])) for part in value)
-    return str(value)
 
 
 def _docstring_safe(text: str) -> str:
