@@ -7,6 +7,7 @@
 - Files of one run follow each other as their names do only if their times agree. Without times, the alphabet orders
   no files, and nothing orders those of topics.
 - If folders name the processes, and some files share one of these names, the user must say which name counts.
+- If only the start of their names makes files one process, as with `node.1.log` and `node.2.log`, each may be one.
 """
 
 from __future__ import annotations
@@ -21,16 +22,17 @@ from typing import Any, NamedTuple, Protocol
 
 import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 
 from precede.checker.support.verdicts import Verdict
-from .distributed.datasets import Streams, set_columns
+from .distributed.datasets import Streams, restore_columns, set_columns
 from .execution_audit import AuditOptions, AuditOutcome
 from .file_relations import FileRelations, Query, follow_lines
 from .readers.folders import find_table
 from .readers.read_stats import LogSurvey
 from .readers.rotation import differ_in_words, has_only_time_of_day, name_series, order_logs
 from .readers.row_order import has_own_order
-from .readers.sources import Log, count_logs
+from .readers.sources import DATE_IN_NAME, Log, count_logs
 from .readings import (
     ONE_LOG,
     SEPARATE_RUNS,
@@ -42,6 +44,7 @@ from .readings import (
     ask_names_or_dates,
     ask_one_or_several,
 )
+from .tables import EVENTS
 from .totals import Totals
 
 MAX_OVERLAP = 0.05
@@ -144,6 +147,8 @@ class FileReadings:
         relations, verdict = self._relations, result.verdict
         if verdict != Verdict.VIOLATED and (shared := _find_shared_names(self._survey)):
             return ask_for_processes(shared)  # joining files undoes no violation
+        if verdict != Verdict.INCOMPLETE and (choice := self._compare_with_split(verdict)):
+            return choice
         if relations is None:
             return None
         if self._is_sorted_on_a_guess and relations.contradicts_times and verdict != Verdict.INCOMPLETE:
@@ -154,6 +159,16 @@ class FileReadings:
             is_futile = relations.repeats or (self._survey.list_incomplete_reasons() and not relations.has_crossing)
             return self._ask(self._groups[0], "each was checked alone") if self._groups and not is_futile else None
         return self._check_file_order(verdict, relations) or self._compare_with_joined(result, relations)
+
+    def _compare_with_split(self, verdict: Verdict) -> Choice | None:
+        """Return a choice if the verdict turns round once files such as `node.1.log` are each a process."""
+        merged = _list_merged_files(self._survey)
+        if not merged:
+            return None
+        events = self._main.events.rewrite(partial(_split_processes, [log.number for log in merged]))
+        if self._main._replace(events=events).try_out().verdict in (verdict, Verdict.INCOMPLETE):
+            return None
+        return ask_for_processes({1: merged[0].path_names[0]})
 
     def _check_file_order(self, verdict: Verdict, relations: FileRelations) -> Choice | None:
         """Return a choice if the verdict rests on a guess about the order of the files of a process within a run."""
@@ -368,6 +383,29 @@ def _find_shared_names(survey: LogSurvey) -> dict[int, str]:
             if count > 1 and (len(counts) > 1 or has_others):
                 shared[part] = name
     return shared
+
+
+def _list_merged_files(survey: LogSurvey) -> list[Log]:
+    """Return the files that count as one process, but differ between the first dot of their names and the ending."""
+    if survey.options.path_part is not None:
+        return []
+    processes: dict[str | None, list[Log]] = defaultdict(list)
+    for log in survey.logs:
+        if log.path_names:
+            processes[log.form.layout.process].append(log)
+    merged = []
+    for logs in processes.values():
+        names = [DATE_IN_NAME.sub("", log.path.name).split(".") for log in logs]
+        if all(len(name) > 2 for name in names) and len({name[1] for name in names}) > 1:
+            merged += logs
+    return merged
+
+
+def _split_processes(files: Sequence[int], table: pa.Table) -> pa.Table:
+    """Give the events of each of these files a process of their own."""
+    events = restore_columns(table, EVENTS)
+    own = pc.binary_join_element_wise(events["process"], pc.cast(events["file"], pa.string()), " in file ")
+    return set_columns(table, process=pc.if_else(np.isin(events["file"].to_numpy(), files), own, events["process"]))
 
 
 def _is_table(group: _Group) -> bool:

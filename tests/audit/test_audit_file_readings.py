@@ -289,7 +289,8 @@ def test_files_of_one_name_may_be_one_process(tmp_path, fault, expected):
     folders = save(tmp_path / "folders", cut(clinic(fault), "{topic}/{service}.log"), without=["service"])
     assert codes(folders, together="all", order="merge")[:3] == [3, 0, expected]
     renamed = save(tmp_path / "renamed", cut(clinic(fault), "{service}.{topic}.log"), without=["service"])
-    assert codes(renamed)[:2] == ([3, 12] if fault else [0])
+    assert codes(renamed)[0] == (3 if fault else 0)
+    assert codes(renamed, together="all", order="merge") == ([3, 0, 12] if fault else [0])
     assert codes(save(tmp_path / "own", cut(clinic(fault), "{service}/app.log"), without=["service"])) == [expected]
 
 
@@ -306,6 +307,44 @@ def test_a_path_names_the_process_that_a_parser_lacks(tmp_path):
     files = {"shop.log": sends, "a/mail/app.log": [first | {"id": "y"}], "b/mail/app.log": [second | {"id": "x"}]}
     options = {"together": "all", "parser": r'time":"(?<time>[^"]+)","op":"(?<kind>\w+)","id":"(?<message>\w+)'}
     assert precede.audit(save(tmp_path, files), field="process=(path 2)", **options).exit_code == 12
+
+
+def save_events(folder, files):
+    """Save files of events such as "+x" (a send) and "x" (a delivery), with rising times and no process."""
+    times = iter(stamp([{}] * 20, hours=0.01))
+
+    def describe(event):
+        return next(times) | {"op": "send" if "+" in event else "deliver", "id": event[-1]}
+
+    return save(folder, {name: [*map(describe, events.split())] for name, events in files.items()})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("pattern", "expected"), [("node.{}.log", [3, 12, 0]), ("n{}/var/log/app.log", [12])])
+def test_files_with_similar_paths_may_be_two_processes(tmp_path, pattern, expected):
+    first, second = pattern.format(1), pattern.format(2)
+    healthy = save_events(tmp_path / "healthy", {"shop.log": "+x +y", "bill.log": "x y", first: "y", second: "x"})
+    assert codes(healthy, together="all", order="merge")[:3] == [3, 0, 12]
+    faulty = save_events(tmp_path / "faulty", {"shop.log": "+x +y", first: "x y", second: "y x"})
+    assert codes(faulty, together="all", attempt="first") == expected
+
+
+@pytest.mark.slow
+def test_a_stated_part_of_the_path_comes_before_a_field_and_may_be_shared(tmp_path):
+    stated = {"together": "all", "field": "process=(path 2)"}
+    files = {"shop/app.log": "+x +y", "bill/c.log": "x y", "mail/a.log": "y", "mail/b.log": "x"}
+    hosts = save_events(tmp_path / "hosts", files)
+    for file in list_files(hosts):
+        file.write_text(file.read_text().replace("{", f'{{"host":"{file.stem}",'))
+    assert (codes(hosts, together="all"), codes(hosts, **stated)) == ([0], [12])
+    shared = save_events(tmp_path / "shared", {"mail/a.log": "+x +y y", "mail/b.log": "x"})
+    assert codes(shared, **stated) == [12]
+
+
+def test_a_path_cannot_name_processes_that_both_ends_of_a_message_name(tmp_path):
+    rows = [{"op": op, "id": "x", "from": "a", "to": "b"} for op in ("send", "deliver")]
+    with pytest.raises(UsageError, match="these logs name their processes themselves"):
+        precede.audit(save(tmp_path, {"app.log": rows}), field="process=(path 2)")
 
 
 def test_the_alphabet_makes_no_regression_in_a_folder(tmp_path):

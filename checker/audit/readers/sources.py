@@ -151,7 +151,7 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
     if len(files) > MAX_LOGS:
         raise EnvironmentProblem(f"{len(files):,} logs, of which at most {MAX_LOGS:,} are read")
     names = Counter(file.path.name for file in files)
-    endings = Counter(to_pure_path(file.path).parts[-2:] for file in files)
+    endings = Counter(ending for file in files for ending in _list_endings(to_pure_path(file.path)))
     tables: dict[str, dict[LogPath, part_files.Fields]] = defaultdict(dict)
     for path, _, part in files:
         if part:
@@ -163,6 +163,7 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
     written = {file.part.table for file in files if file.part and PART_NAME.match(file.path.name)}
     common = _find_common_folders(files, reading)
     routes = _list_path_names([file.path for file in files])
+    stated = _name_stated_processes(routes, reading.path_part)
     logs: list[Log] = []
     for file in (file for file in files if not file.part or file.path in shared):
         path, table = file.path, file.part.table if file.part else None
@@ -176,12 +177,11 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
             # If no field names the process, each file or table is taken as the log of one process.
             has_no_host = form.parser and not ("process" in form.layout.fields or form.layout.process)
             has_several = len(files) > len(tables.get(table or "", [path]))
+            is_stated = reading.path_part is not None
             path_names: tuple[str, ...] = ()
-            if has_no_host or (has_several and form.layout.missing == ["process"]):
-                process = table or _name_process(to_pure_path(path), names, endings)
+            if has_no_host or ((has_several or is_stated) and form.layout.missing == ["process"]):
+                process = stated.get(path) or table or _name_process(to_pure_path(path), endings)
                 path_names = () if table else routes[path]
-                if reading.path_part:
-                    process = routes[path][: reading.path_part][-1]
                 form = replace(form, layout=replace(form.layout, process=detection.escape_name(process)))
             is_hidden = file.is_inside and path.name.startswith((".", "_"))
             if is_hidden and form.format != SPANS and len(form.layout.missing) > 1:
@@ -193,6 +193,8 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
     if not logs:
         raise no_logs_error(reading)
     _require_fields(logs, reading)
+    if stated and not any(log.form.layout.process == detection.escape_name(stated[log.path]) for log in logs):
+        raise UsageError("--field 'process=(path)': these logs name their processes themselves; leave it out")
     return logs
 
 
@@ -282,16 +284,30 @@ def _detect_table(
     return detected
 
 
-def _name_process(path: PurePath, names: Counter[str], endings: Counter[tuple[str, ...]]) -> str:
-    """Name a process after its file, with as many folders as tell it from the other logs.
+def _list_endings(path: PurePath) -> list[tuple[str, ...]]:
+    """Return the name of a file alone, with its folder, with two folders, and so on."""
+    return [path.parts[-length:] for length in range(1, len(path.parts) + 1)]
 
-    `names` counts the names of all logs, and `endings` their names together with those of their folders.
+
+def _name_process(path: PurePath, endings: Counter[tuple[str, ...]]) -> str:
+    """Name a process after its file, with as many folders as tell it from the others, whose `endings` are counted.
+
+    Kubernetes, for one, writes POD/CONTAINER/0.log.
     """
-    if endings[path.parts[-2:]] > 1:  # such as Kubernetes' POD/CONTAINER/0.log
-        return "/".join([*path.parts[-3:-1], path.stem])
-    if names[path.name] > 1:
-        return f"{path.parent.name}/{path.stem}"
-    return _strip_name(path.name)
+    *folders, name = next((ending for ending in _list_endings(path) if endings[ending] == 1), path.parts)
+    return "/".join([*folders, path.stem]) if folders else _strip_name(name)
+
+
+def _name_stated_processes(routes: dict[LogPath, tuple[str, ...]], part: int | None) -> dict[LogPath, str]:
+    """Return the process of each file under --field 'process=(path N)', where N is `part`; nothing for None."""
+    if part is None:
+        return {}
+    if part == 0:
+        return {path: "/".join([*reversed(route[1:]), path.name]) for path, route in routes.items()}
+    if all(len(route) < part for route in routes.values()):  # it is a folder that all files share
+        first = Path(to_pure_path(next(iter(routes)))).absolute()
+        return dict.fromkeys(routes, first.parts[-part:][0])
+    return {path: route[:part][-1] for path, route in routes.items()}
 
 
 def _strip_name(name: str) -> str:
