@@ -189,7 +189,8 @@ def _list_replaced(scope: Scope, callers: dict[str, ModuleType]) -> list[ModuleT
     """Return the caller's modules whose top-level names mean other files in the folder of the scope."""
     tops = set()
     for name, module in callers.items():
-        if "." not in name and name != "__main__" and PathFinder.find_spec(name, scope.folders[:1]):
+        neighbour = None if "." in name or name == "__main__" else PathFinder.find_spec(name, scope.folders[:1])
+        if neighbour and not is_same_place(neighbour, module):
             spec = scope.locate(name)
             if spec and not is_same_place(spec, module):
                 tops.add(name)
