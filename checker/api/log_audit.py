@@ -265,10 +265,8 @@ class AuditOptions(SparkOptions):
 
         words, fields = self._parse_words(), self._parse_fields()
         path_field = next(filter(None, map(PATH_FIELD.fullmatch, self.fields)), None)
-        if path_field and self.parser:  # a parser takes no other --field
+        if path_field:
             del fields["process"]
-        elif path_field:
-            fields["process"] = ""  # no field may be taken for it
         if self.key:
             fields["key"] = self.key
         if self.sequence:

@@ -32,7 +32,7 @@ from .readers.folders import find_table
 from .readers.read_stats import LogSurvey
 from .readers.rotation import differ_in_words, has_only_time_of_day, name_series, order_logs
 from .readers.row_order import has_own_order
-from .readers.sources import DATE_IN_NAME, Log, count_logs
+from .readers.sources import Log, count_logs, name_by_whole_path
 from .readings import (
     ONE_LOG,
     SEPARATE_RUNS,
@@ -106,7 +106,7 @@ class FileReadings:
     """Audits the likeliest reading, and compares the others with it. `order` is the user's --order."""
 
     def __init__(self, events: Events, survey: LogSurvey, options: AuditOptions, order: str | None) -> None:
-        self._survey, self._order = survey, order
+        self._survey, self._order, self._files = survey, order, options.files
         self._main = _Reading(events, survey.joined, options)
         self._is_sorted_on_a_guess = order is None and options.rules.order == "time"
         self._relations: FileRelations | None = None
@@ -165,7 +165,9 @@ class FileReadings:
         merged = _list_merged_files(self._survey)
         if not merged:
             return None
-        events = self._main.events.rewrite(partial(_split_processes, [log.number for log in merged]))
+        names = {self._files[log.number]: _name_by_path(log) for log in merged}
+        by_number = [names.get(file) for file in self._main.options.files]  # a join has renumbered them
+        events = self._main.events.rewrite(partial(_rename_processes, by_number))
         if self._main._replace(events=events).try_out().verdict in (verdict, Verdict.INCOMPLETE):
             return None
         return ask_for_processes({1: merged[0].path_names[0]})
@@ -386,26 +388,24 @@ def _find_shared_names(survey: LogSurvey) -> dict[int, str]:
 
 
 def _list_merged_files(survey: LogSurvey) -> list[Log]:
-    """Return the files that count as one process, but differ between the first dot of their names and the ending."""
+    """Return the files that count as one process, although their paths differ in more than a rotation."""
     if survey.options.path_part is not None:
         return []
     processes: dict[str | None, list[Log]] = defaultdict(list)
     for log in survey.logs:
         if log.path_names:
             processes[log.form.layout.process].append(log)
-    merged = []
-    for logs in processes.values():
-        names = [DATE_IN_NAME.sub("", log.path.name).split(".") for log in logs]
-        if all(len(name) > 2 for name in names) and len({name[1] for name in names}) > 1:
-            merged += logs
-    return merged
+    return [log for logs in processes.values() if len({*map(_name_by_path, logs)}) > 1 for log in logs]
 
 
-def _split_processes(files: Sequence[int], table: pa.Table) -> pa.Table:
-    """Give the events of each of these files a process of their own."""
+def _name_by_path(log: Log) -> str:
+    return name_by_whole_path(log.path, log.path_names)
+
+
+def _rename_processes(names: Sequence[str | None], table: pa.Table) -> pa.Table:
+    """Give the events of each file the process that `names` has at its number, unless that is None."""
     events = restore_columns(table, EVENTS)
-    own = pc.binary_join_element_wise(events["process"], pc.cast(events["file"], pa.string()), " in file ")
-    return set_columns(table, process=pc.if_else(np.isin(events["file"].to_numpy(), files), own, events["process"]))
+    return set_columns(table, process=pc.coalesce(pa.array(names, pa.string()).take(events["file"]), events["process"]))
 
 
 def _is_table(group: _Group) -> bool:

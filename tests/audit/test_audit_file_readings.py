@@ -320,7 +320,16 @@ def save_events(folder, files):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("pattern", "expected"), [("node.{}.log", [3, 12, 0]), ("n{}/var/log/app.log", [12])])
+@pytest.mark.parametrize(
+    ("pattern", "expected"),
+    [
+        *(
+            (pattern, [3, 12, 0])
+            for pattern in ("node.{}.log", "10.0.0.{}.log", "node.{}", "n{0}/app.2026-01-0{0}.log")
+        ),
+        ("n{}/var/log/app.log", [12]),
+    ],
+)
 def test_files_with_similar_paths_may_be_two_processes(tmp_path, pattern, expected):
     first, second = pattern.format(1), pattern.format(2)
     healthy = save_events(tmp_path / "healthy", {"shop.log": "+x +y", "bill.log": "x y", first: "y", second: "x"})
@@ -330,20 +339,28 @@ def test_files_with_similar_paths_may_be_two_processes(tmp_path, pattern, expect
 
 
 @pytest.mark.slow
-def test_a_stated_part_of_the_path_comes_before_a_field_and_may_be_shared(tmp_path):
-    stated = {"together": "all", "field": "process=(path 2)"}
-    files = {"shop/app.log": "+x +y", "bill/c.log": "x y", "mail/a.log": "y", "mail/b.log": "x"}
-    hosts = save_events(tmp_path / "hosts", files)
-    for file in list_files(hosts):
-        file.write_text(file.read_text().replace("{", f'{{"host":"{file.stem}",'))
-    assert (codes(hosts, together="all"), codes(hosts, **stated)) == ([0], [12])
-    shared = save_events(tmp_path / "shared", {"mail/a.log": "+x +y y", "mail/b.log": "x"})
-    assert codes(shared, **stated) == [12]
+def test_files_that_are_joined_without_a_flag_may_be_two_processes_too(tmp_path):
+    files = {"shop.log": "+x +y", "web.log": "x y", "node.1.log": "y", "node.2.log": "x"}
+    assert codes(save_events(tmp_path, files)) == [3, 0, 12]
 
 
-def test_a_path_cannot_name_processes_that_both_ends_of_a_message_name(tmp_path):
-    rows = [{"op": op, "id": "x", "from": "a", "to": "b"} for op in ("send", "deliver")]
-    with pytest.raises(UsageError, match="these logs name their processes themselves"):
+@pytest.mark.slow
+@pytest.mark.parametrize("names", [("node.1.2026-01-01.log", "node.1.2026-01-02.log"), ("node.1.log.1", "node.1.log")])
+def test_the_rotated_files_of_such_a_process_stay_together(tmp_path, names):
+    files = {"shop.log": "+x +y", "node.2.log": "x y", names[0]: "y", names[1]: "x"}
+    assert codes(save_events(tmp_path, files), together="all", attempt="first") == [3, 12, 0]
+
+
+@pytest.mark.slow
+def test_a_stated_folder_may_be_one_that_all_files_share(tmp_path):
+    files = {"mail/a.log": "+x +y y", "mail/b.log": "x"}
+    assert codes(save_events(tmp_path, files), together="all", field="process=(path 2)") == [12]
+
+
+@pytest.mark.parametrize("fields", [{"host": "a"}, {"from": "a", "to": "b"}])
+def test_a_stated_path_is_refused_if_fields_name_all_processes(tmp_path, fields):
+    rows = [{"op": op, "id": "x"} | fields for op in ("send", "deliver")]
+    with pytest.raises(UsageError, match="without a field for their process"):
         precede.audit(save(tmp_path, {"app.log": rows}), field="process=(path 2)")
 
 

@@ -33,6 +33,7 @@ from ..distributed.datasets import concatenate
 from ..tables import EVENTS, IGNORED
 from . import csv_tables, detection, encodings, json_documents, ndjson, parquet_logs, part_files, precede_traces, shiviz
 from .detection import JSON, NDJSON, PARQUET, SAMPLE_LINES, SPANS, TRACE, LogFormat, ReadOptions
+from .encodings import COMPRESSION_SUFFIXES
 from .fields import FIELD_NAMES, FieldLayout, FolderFields, Record, normalise_name, unknown_field_error
 from .folders import PART_NAME, FoundFile, TablePart, find_table, list_files
 from .garbage_collection import collect_garbage_rarely
@@ -56,6 +57,8 @@ NON_LOG_SUFFIXES = {
 NON_LOG_STEMS = ("readme", "license", "notes", "makefile", "dockerfile")
 DATE_UNITS = ("year", "month", "week", "day", "hour", "minute")
 DATE_IN_PATH = re.compile(r"(?<![0-9a-f])20\d\d[-_/]?[01]\d[-_/]?[0-3]\d(?:[-_T]?\d+)*")
+ROTATION_ENDING = re.compile(rf"(?:(?<=\.log)\.\d+)?(?:{'|'.join(map(re.escape, COMPRESSION_SUFFIXES))})?$")
+"""Matches what a rotation appends to `app.log`, as in `app.log.2.gz`."""
 DATE_IN_NAME = re.compile(r"[-._]20\d\d[-_]?[01]\d[-_]?[0-3]\d(?:[-_T]?\d+)*")
 
 
@@ -180,7 +183,9 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
             is_stated = reading.path_part is not None
             path_names: tuple[str, ...] = ()
             if has_no_host or ((has_several or is_stated) and form.layout.missing == ["process"]):
-                process = stated.get(path) or table or _name_process(to_pure_path(path), endings)
+                process = table or _name_process(to_pure_path(path), endings)
+                if is_stated and (reading.path_part or not table):  # the parts of a table are no files of their own
+                    process = stated[path]
                 path_names = () if table else routes[path]
                 form = replace(form, layout=replace(form.layout, process=detection.escape_name(process)))
             is_hidden = file.is_inside and path.name.startswith((".", "_"))
@@ -193,8 +198,8 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
     if not logs:
         raise no_logs_error(reading)
     _require_fields(logs, reading)
-    if stated and not any(log.form.layout.process == detection.escape_name(stated[log.path]) for log in logs):
-        raise UsageError("--field 'process=(path)': these logs name their processes themselves; leave it out")
+    if stated and not any(log.form.layout.process or log.form.layout.missing for log in logs):
+        raise UsageError("--field 'process=(path)' is for sends and deliveries without a field for their process")
     return logs
 
 
@@ -303,11 +308,17 @@ def _name_stated_processes(routes: dict[LogPath, tuple[str, ...]], part: int | N
     if part is None:
         return {}
     if part == 0:
-        return {path: "/".join([*reversed(route[1:]), path.name]) for path, route in routes.items()}
+        return {path: name_by_whole_path(path, route) for path, route in routes.items()}
     if all(len(route) < part for route in routes.values()):  # it is a folder that all files share
         first = Path(to_pure_path(next(iter(routes)))).absolute()
         return dict.fromkeys(routes, first.parts[-part:][0])
     return {path: route[:part][-1] for path, route in routes.items()}
+
+
+def name_by_whole_path(path: LogPath, route: Sequence[str]) -> str:
+    """Return a name that a file shares only with its rotated versions. `route` is as in `Log.path_names`."""
+    name = ROTATION_ENDING.sub("", DATE_IN_NAME.sub("", path.name))
+    return "/".join([*reversed(route[1:]), name])
 
 
 def _strip_name(name: str) -> str:
