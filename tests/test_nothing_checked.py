@@ -77,6 +77,7 @@ def test_every_command_with_a_verdict_is_asked():
     assert visible - WITHOUT_VERDICT == {command.split()[0] for command in QUESTIONS} | {"ablate"}
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize(
     "command",
     [pytest.param(each, marks=needs_java if each.startswith("tlc") else ()) for each in QUESTIONS],
@@ -94,6 +95,7 @@ def test_an_order_that_cannot_fail_says_so_beside_a_property_that_can():
     assert result.holds and "CausalOrder: holds because one message cannot be out of order" in result
 
 
+@pytest.mark.every_change
 def test_ablate_refuses_a_model_of_which_nothing_holds(capsys):
     assert run(["ablate", "vacuous/silent.py:Labelled", "--sends", "2"]) == 2
     assert "satisfies none of CausalOrder, Delivery, Integrity" in capsys.readouterr().err

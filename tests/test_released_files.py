@@ -86,6 +86,7 @@ def test_a_trace_replays_to_its_violation(arguments, capsys):
     assert "is still violated" in capsys.readouterr().out
 
 
+@pytest.mark.every_change
 @since_second_0_5
 @pytest.mark.parametrize("arguments", [["jang-trace.json"], ["replica-trace.json", "--model", "register.py:Register"]])
 def test_a_trace_of_a_reading_or_of_replicas_replays(arguments, capsys):
@@ -122,6 +123,7 @@ def test_an_exported_trace_is_imported_with_the_same_steps():
     assert imported["steps"] == original["steps"]
 
 
+@pytest.mark.every_change
 def test_an_exported_program_runs_without_a_warning():
     process = subprocess.run([sys.executable, "exported.txt"], capture_output=True, text=True)
     assert (process.returncode, process.stderr) == (0, "") and "4 receive 2.1 at 3" in process.stdout
@@ -163,6 +165,7 @@ def test_a_result_keeps_its_fields_and_values(file, command):
     assert find_changed_fields(old, new) <= FREE_FIELDS
 
 
+@pytest.mark.every_change
 @since_second_0_5
 @pytest.mark.parametrize(
     ("file", "command"),
@@ -180,12 +183,14 @@ def test_an_exploration_answers_queries():
     assert run_for_json("query", "explore", "select count(*) from states")["rows"] == [[484]]
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("folder", ["explore", "explore-stopped"])
 def test_an_exploration_resumes(folder):
     result = run_for_json("explore", "ks", "--sends", "2", "--out", folder)
     assert (result["verdict"], result["distinct_states"]) == ("holds", 484)
 
 
+@pytest.mark.every_change
 def test_a_study_prints_its_figures(capsys):
     run(["study", "claims", "study"])
     assert "50 2,500.0 1,096.8 128.9 2,500.0 1,399.2 57.3" in " ".join(capsys.readouterr().out.split())
@@ -221,6 +226,7 @@ def test_a_document_with_explanations_fits_the_schema_of_its_format(file, capsys
     assert find_schema_errors(file, capsys) == []
 
 
+@pytest.mark.every_change
 @since_0_9
 @pytest.mark.parametrize(("name", "model"), [("thrifty", "thrifty.py:Thrifty"), ("buffered", "buffered.py:Buffered")])
 def test_an_explained_trace_of_a_users_model_is_shown_drawn_and_replayed(name, model):

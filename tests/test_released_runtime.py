@@ -24,6 +24,7 @@ PEERS = {1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003"}
 """The addresses that the stored nodes know each other by. The tests listen on free ports instead."""
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize(("release", "model"), [(release, model) for release in CORES for model in CORES[release]])
 def test_stored_records_and_frames_in_flight_deliver_every_message_once(release, model, monkeypatch):
     monkeypatch.chdir(RELEASED / release)

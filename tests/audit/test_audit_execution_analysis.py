@@ -54,6 +54,7 @@ def name_copy(analysis, copy):
     return execution.message_name(int(paired.message_of[copy])), execution.process_name(int(paired.to[copy]))
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize(("columns", "rules"), [("", {}), ("time=1 end=1", {}), ("key=k", KEY)])
 def test_early_deliveries_and_verdicts_are_as_defined_with_and_without_handlers(columns, rules):
     verdicts = set()

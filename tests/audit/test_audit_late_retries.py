@@ -20,6 +20,7 @@ def audit_both_ways(monkeypatch, log, **options):
     return {precede.audit(log, **options).exit_code, follow(monkeypatch, log, **options).exit_code}
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize(("field", "code"), [([], 3), ("status=Status", 3), ("status=", 0)])
 def test_an_abandoned_message_that_is_completed_later(monkeypatch, field, code):
     assert audit_both_ways(monkeypatch, STATUSES, field=field, **BY_STATUS) == {code}

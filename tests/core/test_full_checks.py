@@ -144,6 +144,7 @@ def list_case_models() -> list[Any]:
     return cases
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("model", list_case_models())
 def test_both_modes_agree_on_models_with_mistakes(model: str, single_calls: Counter[str]) -> None:
     compare_modes(lambda: summarise(check(f"{CASES}/{model}", sends=2, engine="states", workers=1)), single_calls)

@@ -86,6 +86,7 @@ IMPORTS = {
 }
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("style", IMPORTS)
 def test_each_job_and_each_model_gets_its_own_imports(notebook, style):
     file, model = IMPORTS[style]
@@ -168,6 +169,7 @@ TYPED = "from kinds import Header\n" + CLOCKS.replace("dict(state)", "Header(sta
 PLAIN = "from kinds import Header\ndef plain(packet):\n    return not isinstance(packet.control, Header)\n"
 
 
+@pytest.mark.every_change
 def test_a_model_and_its_property_share_their_classes_or_are_refused(notebook):
     write({"kinds.py": KINDS, "mine.py": TYPED, "other/rules.py": PLAIN})
     cell = {"__name__": "__main__"}
@@ -182,6 +184,7 @@ def test_a_model_and_its_property_share_their_classes_or_are_refused(notebook):
     assert verdict(files[0], property=files[1]) == "violated"
 
 
+@pytest.mark.every_change
 def test_a_value_that_the_caller_has_set_counts(notebook):
     write({"settings.py": "STRICT = 1", "mine.py": tuned("import settings", strict="settings.STRICT")})
     write({"rules.py": "import settings\ndef strict(packet):\n    return settings.STRICT == 1"})
@@ -190,6 +193,7 @@ def test_a_value_that_the_caller_has_set_counts(notebook):
     assert verdict("mine.py") == verdict(mine.Clocks, property="rules.py:strict") == "violated"
 
 
+@pytest.mark.every_change
 def test_an_edit_that_would_drop_a_setting_is_refused_until_the_module_is_reloaded(notebook):
     write({"settings.py": "STRICT = 1", "mine.py": tuned("import settings", strict="settings.STRICT")})
     settings = importlib.import_module("settings")
@@ -201,6 +205,7 @@ def test_an_edit_that_would_drop_a_setting_is_refused_until_the_module_is_reload
     assert verdict("mine.py") == "violated"
 
 
+@pytest.mark.every_change
 def test_a_setting_that_python_does_not_pass_on_gets_a_note(notebook, caplog):
     write({"settings.py": "STRICT = 1", "mine.py": tuned("from settings import STRICT")})
     mine = importlib.import_module("mine")
@@ -211,6 +216,7 @@ def test_a_setting_that_python_does_not_pass_on_gets_a_note(notebook, caplog):
     assert [message.split(": ")[-1] for message in caplog.messages] == ["set mine.STRICT too"]
 
 
+@pytest.mark.every_change
 def test_a_file_runs_again_for_another_setting_or_environment(notebook, monkeypatch):
     top = "import os; from settings import STRICT; STRICT *= 'LAX' not in os.environ"
     write({"settings.py": "STRICT = 1", "mine.py": tuned(top)})
@@ -266,6 +272,7 @@ def test_an_error_in_an_imported_file_names_its_line(notebook):
         verdict("mine.py")
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize(
     "place", ["settings.STRICT", "settings.TABLE[0]", "settings.BOX.strict", "settings.C.n", "settings.C.a[0]"]
 )
@@ -282,6 +289,7 @@ def test_what_a_file_assigns_in_another_module_does_not_outlive_it(notebook, pla
         verdict("mine.py")
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("imports_again", [False, True])
 def test_an_edit_counts_after_the_caller_has_unloaded_the_module(notebook, imports_again):
     write({"settings.py": "STRICT = 1", "mine.py": tuned("from settings import STRICT")})

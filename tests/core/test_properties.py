@@ -136,6 +136,7 @@ def test_a_property_that_raises_or_returns_no_bool_is_an_error(own: Path, name: 
         assert str(caught.value).endswith(f"({own}, line 16)")
 
 
+@pytest.mark.every_change
 def test_a_model_and_a_property_in_one_file_share_their_classes(tmp_path: Path) -> None:
     path = tmp_path / "both.py"
     path.write_text("class Mark: pass\nMARK = Mark()\ndef same(state): return isinstance(state, Mark)\n")

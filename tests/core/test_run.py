@@ -119,6 +119,7 @@ class EvenFirst(Model):
 '''
 
 
+@pytest.mark.every_change
 def test_a_waiting_packet_blocks_a_fifo_delivery_channel_but_not_a_fifo_one(tmp_path):
     own = write_user_model(tmp_path, EVEN_FIRST, "EvenFirst")
     fifo = send_twice(make_run(own, processes=2, sends=2, channel="fifo"))

@@ -511,6 +511,7 @@ def random_loop(rng: random.Random) -> str:
     return f"y = 0\nn = 0\nf = 0\nr = {{2}}\nd = {{}}\n{helper}\nfor x in S:\n{block(2)}\nreturn {result}"
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("seeds", [range(15), pytest.param(choose_seeds(400), marks=pytest.mark.fuzz)])
 def test_a_random_loop_that_is_called_once_gives_one_result_in_all_orders(seeds: range, tmp_path: Path) -> None:
     accepted = 0

@@ -199,6 +199,7 @@ def test_at_send_an_own_copy_that_waits_stays_in_transit():
     assert check("jang", engine="histories", **options).verdict == "incomplete"
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("search", ["bfs", "dfs", "random", "directed"])
 def test_a_rendezvous_takes_every_alternative_of_a_receipt(search):
     result = check(f"{STEPS}:TwoWays", channel="rendezvous", sends=2, property=f"{STEPS}:never_bad", search=search)

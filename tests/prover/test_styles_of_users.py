@@ -90,6 +90,7 @@ def test_a_rotation_that_is_no_plain_search_is_refused(tmp_path, old, new, reaso
         translate(mutant(tmp_path, "x_rotate", old, new))
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize(("old", "new", "untracked"), [
     ("", "", {"state.last", "state.log"}),
     ('s["log"].append(("deliver", packet.message.number))', 's["last"] = len(s["log"])', {"state.last", "state.log"}),

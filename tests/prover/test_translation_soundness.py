@@ -43,6 +43,7 @@ WRONG_MODELS = {
 """Buggy models in tests/cases/prove, each with the reason for which it must be refused."""
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("name", WRONG_MODELS)
 def test_a_wrong_model_is_refused_at_its_line(name):
     model = load_model(f"{CASES / name}.py:M").model

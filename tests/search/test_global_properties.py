@@ -60,6 +60,7 @@ def test_agreement_asks_less_than_delivery_and_nothing_of_crashed_processes():
     assert check("bss", sends=2, crash=1, property="Agreement").holds
 
 
+@pytest.mark.every_change
 def test_agreement_in_a_scenario(tmp_path):
     (script := tmp_path / "two.txt").write_text("processes 3\na: 1 -> 2, 3\nb: 1 -> 2, 3\narrive at 3: b, a\n")
     assert check("bss", scenario=script, property="Agreement").holds

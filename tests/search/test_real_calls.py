@@ -32,6 +32,7 @@ def count_labels(result: Any) -> dict[str, int]:
     return {label["label"]: label["fired"] for label in result.as_json()["labels"]}
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("search", SEARCHES)
 @pytest.mark.parametrize("channel", ["fifo", "fifo-delivery"])
 def test_a_packet_behind_the_head_of_its_queue_is_not_offered(search: str, channel: str) -> None:
@@ -53,6 +54,7 @@ def test_explore_offers_only_the_head_of_a_queue_and_reports_a_failure_with_its_
         assert len(raised.value.trace.steps) == 2
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("search", SEARCHES)
 def test_an_exception_comes_with_the_run_to_it(search: str) -> None:
     options = {"processes": 2, "sends": 2, "channel": "unordered", **SEARCHES[search]}
@@ -86,6 +88,7 @@ def test_the_command_prints_the_run_and_then_one_line(tmp_path: Path, capsys: py
         assert "NoFailure is violated" not in text
 
 
+@pytest.mark.every_change
 @pytest.mark.slow("directed-incomplete")
 @pytest.mark.parametrize(("search", "verdict"), VERDICTS_WITHOUT_VIOLATION)
 def test_recover_counts_only_where_the_bound_allows_a_crash_and_a_restart(search: str, verdict: str) -> None:
@@ -105,6 +108,7 @@ def test_the_labels_of_recover_count_only_before_a_restart(crashes: int, restart
     assert labels["c1"] > 0 and (labels["c2"] > 0) == fires
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("engine", ["states", "histories"])
 def test_a_send_that_the_scenario_rules_out_is_not_made(engine: str, tmp_path: Path) -> None:
     (scenario := tmp_path / "answer.txt").write_text("processes 3\na: 1 -> 2\nb: 1 -> 3\nc: 2 -> 3 after a\n")
@@ -112,6 +116,7 @@ def test_a_send_that_the_scenario_rules_out_is_not_made(engine: str, tmp_path: P
     assert count_labels(check(f"{EDGES}:LabelledAnswers", scenario=scenario, engine=engine)) == {"s1": 3, "s2": 0}
 
 
+@pytest.mark.every_change
 def test_a_packet_that_its_queue_holds_back_can_still_wait_needlessly() -> None:
     for engine in ("states", "histories"):
         result = check(f"{EDGES}:Announced", processes=2, sends=1, property="NoNeedlessDelay", engine=engine)
@@ -119,6 +124,7 @@ def test_a_packet_that_its_queue_holds_back_can_still_wait_needlessly() -> None:
         assert [label["waited"] for label in result.as_json()["labels"]] == [0]
 
 
+@pytest.mark.every_change
 def test_an_ambiguous_hook_is_a_usage_error_under_its_fault(capsys: pytest.CaptureFixture[str]) -> None:
     faults = ["--sends", "2", "--processes", "2", "--crash", "1", "--restart", "1"]
     assert run(["check", f"{HOOKS}:Durable", *faults]) == 2

@@ -34,12 +34,14 @@ def test_a_buffer_that_is_never_emptied_violates_integrity_by_default():
     assert len(result.trace.steps) == 4 and result.json["warnings"] == []
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("search", SEARCHES, ids=str)
 def test_every_search_checks_integrity_by_default(search):
     result = check(TWICE, sends=2, **search)
     assert (result.exit_code, verdicts(result)["Integrity"]) == (12, "violated") and "warning" not in result
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("search", SEARCHES, ids=str)
 def test_every_search_warns_if_the_properties_leave_out_integrity(search):
     result = check(TWICE, sends=2, property="CausalOrder", **search)
@@ -91,6 +93,7 @@ def test_integrity_does_not_prolong_a_search_that_has_violated_the_other_propert
     assert default.json["transitions"] == named.json["transitions"]
 
 
+@pytest.mark.every_change
 def test_an_unconfirmed_repetition_leaves_the_verdict_of_histories_as_it_is(monkeypatch):
     monkeypatch.setattr(histories, "confirm_violation", lambda *_: (None, 1))
     result = check(TWICE, sends=2, engine="histories")

@@ -23,6 +23,7 @@ def outcome(model: Any, function: Any, **options: Any) -> dict[str, Any]:
     return found
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("search", SEARCHES, ids=["states", "histories", "directed"])
 @pytest.mark.parametrize(("name", "steps"), [("never", 1), ("one_message_at_most", 2)])
 def test_a_signal_can_violate_a_property_of_packets(name: str, steps: int, search: dict[str, Any]) -> None:
@@ -31,6 +32,7 @@ def test_a_signal_can_violate_a_property_of_packets(name: str, steps: int, searc
     assert "it saw packet = a signal from" in result.trace.violation.explanation
 
 
+@pytest.mark.every_change
 def test_explore_checks_signals_too(tmp_path: Path) -> None:
     assert explore(ONLY_SIGNALS, sends=2, property=f"{SIGNALS}:one_message_at_most", out=tmp_path / "x").exit_code == 12
 
@@ -47,6 +49,7 @@ def expects_other_control(packet: Any) -> bool:
     return (packet.control or 0) + 1 == 1
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("engine", ["states", "histories"])
 @pytest.mark.parametrize(
     ("function", "why"),
@@ -71,6 +74,7 @@ def test_the_directed_search_counts_the_signals_that_it_skips() -> None:
     assert (found["evaluated"], found["skipped"]) == (0, 5) and "could not be applied to 5 signals" in str(result)
 
 
+@pytest.mark.every_change
 def test_a_property_that_tells_signals_apart_is_applied_to_both() -> None:
     def both(packet: Any, expected: str = "next") -> bool:
         return packet.control == expected if isinstance(packet, Signal) else packet.message.number == 1
@@ -82,6 +86,7 @@ def test_a_property_that_tells_signals_apart_is_applied_to_both() -> None:
     assert outcome(MIXED, fails_on_signals)["verdict"] == "violated"
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("search", SEARCHES, ids=["states", "histories", "directed"])
 def test_the_past_of_a_signal_is_that_of_its_sender_after_the_step(search: dict[str, Any]) -> None:
     expected = "incomplete" if search.get("search") == "directed" else "holds"

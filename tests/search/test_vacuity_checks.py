@@ -83,6 +83,7 @@ def test_sends_that_the_bound_forbids_cause_no_warning():
     assert result.holds and result.warnings == [] and result.sending["allowed"] == 3
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("how", SEARCHES, ids=str)
 @pytest.mark.parametrize("cause", [{"set": "silent=3"}, {"lose": 1}, {"crash": 1}], ids=str)
 def test_send_progress_is_violated_when_an_acknowledgement_never_comes(cause, how):
@@ -139,6 +140,7 @@ def test_a_scenario_holds_if_only_some_runs_finish_it():
     assert check("rst", scenario=CASES / "check/triangle_arrive.txt", lose=1, property="CausalOrder").holds
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("search", ["bfs", "dfs"])
 def test_agreement_is_violated_on_a_fair_cycle(search):
     model = f"{STEPS}:Retries"

@@ -74,6 +74,7 @@ def test_every_property_is_incomplete_if_nothing_is_sent(name):
     assert all(f"{name}.send has no `return` that gives a step" in p.note for p in result.properties)
 
 
+@pytest.mark.every_change
 def test_state_and_packet_properties_need_no_deliveries():
     own = tuple(f"{MISTAKEN_MODELS}/deaf.py:{name}" for name in ("knows_itself", "is_empty"))
     assert set(verdicts(check_model(f"{MISTAKEN_MODELS}/deaf.py:Deaf", properties=own)).values()) == {"holds"}
@@ -95,6 +96,7 @@ def test_faults_add_integrity_to_the_default_properties():
     assert verdicts(doubled)["Integrity"] == "violated" and doubled.exit_code == 12
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("name", ["Hold", "Restless"])
 def test_a_state_is_not_stuck_while_the_script_has_a_send_to_come(name):
     """The models hold a message until one from process 2 arrives. Delivery fails only if that one may arrive first."""

@@ -122,6 +122,7 @@ def test_needless_buffering_is_rechecked():
     assert replay(trace, trace.model).violation == "gone", "a step that delivers 1.1 is possible"
 
 
+@pytest.mark.every_change
 def test_double_delivery_and_deadlock_after_a_loss_are_rechecked():
     twice = (send(1, 2), FaultEvent("duplicate", 2, 1, 0), *[ReceiveEvent(2, (1, 1), 0, 1, 0)] * 2)
     trace = with_violation(trace_of(toys.Relay(), *twice, duplicates=1), "Integrity", "")

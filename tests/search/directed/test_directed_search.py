@@ -54,6 +54,7 @@ def run_search(
     return find_violations(loaded, bounds, select_properties([property], loaded.model, model), runs=runs, seed=seed)
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize(
     ("name", "property", "said"),
     [

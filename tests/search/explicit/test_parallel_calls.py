@@ -253,6 +253,7 @@ def test_only_a_model_that_cannot_tell_the_difference_runs_in_workers(expression
     assert (not PureModel(model).identity, not depends_on_interpreter(model)) == (may_fork, may_spawn)
 
 
+@pytest.mark.every_change
 @pytest.mark.parametrize("size", [None, 8])
 @job_scope()
 def test_a_cache_that_has_created_a_class_is_not_copied(size) -> None:

@@ -49,6 +49,7 @@ def assert_counterexamples_replay(result: Result, calls: ModelCalls) -> None:
                 run.apply(event)
 
 
+@pytest.mark.every_change
 @pytest.mark.slow(
     "processes=3, sends=4, dests=unicast-ks",
     "processes=4, sends=3, dests=unicast-jang",

@@ -153,6 +153,7 @@ def test_the_option_symmetry_verifies_every_call(engine: Any) -> None:
     assert check("rst", sends=2, symmetry=True, engine=engine).as_json()["symmetry"] == "verified"
 
 
+@pytest.mark.every_change
 @pytest.mark.usefixtures("all_long")
 def test_a_note_says_why_symmetry_is_not_established() -> None:
     document = check(ONE_SLIP, sends=2).as_json()
