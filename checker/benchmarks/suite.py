@@ -233,11 +233,12 @@ class Suite:
     def _list_tools(self, case: Case, folder: Path) -> Iterator[tuple[str, Callable[[], Timing]]]:
         """Yield the name of each tool, and a function that runs it once."""
         workers = f" --workers {self.workers}" if case.peers else ""
-        yield "precede", lambda: self._run(replace(case, arguments=case.arguments + workers), folder)
+        with_workers = replace(case, arguments=case.arguments + workers)
+        yield "precede", lambda: self._run(with_workers, folder)
         if variant := case.variant:
             yield variant[0], lambda: self._run(replace(case, arguments=variant[1]), folder)
         if self.baseline and not case.first_use:  # another version may not know how to ignore its kernels
-            yield "baseline", lambda: self._run(case, folder, self.baseline)
+            yield "baseline", lambda: self._run(with_workers, folder, self.baseline)
         for engine in ENGINES if case.forces_engines else ():
             yield engine, partial(self._run, Case(f"{case.arguments} {engine}"), folder)
         if case.bug:

@@ -59,6 +59,20 @@ def test_tools_take_turns_and_a_failed_baseline_does_not_end_the_suite(monkeypat
     assert rows == [("precede", "holds", 1), ("the built-in ks", "holds", 0.75), ("baseline", "failed", None)]
 
 
+def test_the_baseline_gets_as_many_workers_as_precede(monkeypatch):
+    commands = []
+
+    def run_child(command, complete, cwd, env):
+        commands.append(shlex.join(command))
+        return ChildResult({"verdict": "holds", "stopped": None, "model": "ks", "complete": False} | counts, 1, 9)
+
+    counts = {"distinct_states": 7, "transitions": 9}
+    monkeypatch.setattr(benchmark_suite, "run_child", run_child)
+    monkeypatch.setattr(spin, "find_missing_program", lambda: "no SPIN here")
+    run(["bench", "--case", "vector", "--workers", "1", "--baseline", OTHER])
+    assert ["--workers 1" in command for command in commands if "another installation" in command] == [True]
+
+
 def test_the_proofs_are_of_the_models_in_the_readme_and_the_tutorial():
     readme, tutorial = (
         re.findall(r"```python\n(.*?)```", (Path(__file__).parents[2] / page).read_text("utf-8"), re.DOTALL)
