@@ -57,7 +57,7 @@ READING_OPTIONS = (
     "skew", "separate",
 )  # fmt: skip
 """The options that a suggested command repeats."""
-PATH_FIELD = re.compile(r"process=\(path(?: ([1-9]\d?))?\)")
+PATH_FIELD = re.compile(r"process=\((word|path(?: [1-9]\d?)?)\)")
 """Matches the --field that says which part of a file's path names its process."""
 MAX_FOLLOWED_LINES = 1000
 """How many of its last lines the result of `follow` keeps."""
@@ -192,6 +192,8 @@ class AuditOptions(SparkOptions):
             raise UsageError("--together and --separate contradict each other; leave out one")
         if self.follow and self.order == "merge":
             raise UsageError("--order merge is for several files, and --follow reads one log")
+        if self.follow and any(map(PATH_FIELD.fullmatch, self.fields)):
+            raise UsageError("paths name the processes of several files, and --follow reads one log")
         if self.delimiter and not self.parser:
             raise UsageError("--delimiter is about the expression of --parser, which is not given")
         ignores_failures = self.sequence and set(self.fields) == {"status="}  # a --field that suits --parser
@@ -296,7 +298,7 @@ class AuditOptions(SparkOptions):
             words=vocabulary,
             format=format,
             separate=self.separate,
-            path_part=int(path_field[1] or 0) if path_field else None,
+            naming=path_field[1] if path_field else None,
         )
 
     def _parse_words(self) -> dict[str, int]:

@@ -4,17 +4,19 @@
   and they follow each other in time or lie in the folders of one table, they are one. Otherwise they are audited both
   apart and together.
 - A table is sorted by its times. If the rows of a part contradict these, it is also audited by its lines.
-- Files of one run follow each other as their names do only if their times agree. Without times, the alphabet orders
-  no files, and nothing orders those of topics.
+- Files of one run follow each other as their names do only if their times agree. Without times, only the marks of
+  rotation or the user order files, and nothing orders those of topics.
 - If folders name the processes, and some files share one of these names, the user must say which name counts.
 - If only the start of their names makes files one process, as with `node.1.log` and `node.2.log`, each may be one.
+- Files whose names begin with the same word, as `mail-1.log` and `mail-2.log`, may be one process. But a process writes
+  one file at a time, or one for each topic.
 """
 
 from __future__ import annotations
 
 import json
-from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import chain, pairwise
@@ -22,17 +24,25 @@ from typing import Any, NamedTuple, Protocol
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 
 from precede.checker.support.verdicts import Verdict
-from .distributed.datasets import Streams, restore_columns, set_columns
+from .distributed.datasets import Streams, set_columns
 from .execution_audit import AuditOptions, AuditOutcome
 from .file_relations import FileRelations, Query, follow_lines
+from .guessed_processes import (
+    MISFITS,
+    find_shared_names,
+    list_merged_files,
+    list_similar_files,
+    name_by_path,
+    rename_processes,
+)
 from .readers.folders import find_table
+from .readers.process_names import name_by_first_word
 from .readers.read_stats import LogSurvey
 from .readers.rotation import differ_in_words, has_only_time_of_day, name_series, order_logs
 from .readers.row_order import has_own_order
-from .readers.sources import Log, count_logs, name_by_whole_path
+from .readers.sources import Log, count_logs
 from .readings import (
     ONE_LOG,
     SEPARATE_RUNS,
@@ -44,7 +54,6 @@ from .readings import (
     ask_names_or_dates,
     ask_one_or_several,
 )
-from .tables import EVENTS
 from .totals import Totals
 
 MAX_OVERLAP = 0.05
@@ -113,7 +122,8 @@ class FileReadings:
         self._groups: list[_Group] = []  # those that may each be one log
         self._runs = _number_runs(survey)
         has_runs, merges = any(self._runs.values()), options.rules.merges
-        needs_relations = has_runs or merges or self._is_sorted_on_a_guess
+        self._similar_files = list_similar_files(survey)
+        needs_relations = has_runs or merges or self._is_sorted_on_a_guess or bool(self._similar_files)
         needs_relations |= options.rules.order != "time" and _may_share_a_process(survey)
         if not needs_relations or not any(stats.messages for stats in survey.stats):
             return
@@ -145,12 +155,14 @@ class FileReadings:
     def compare(self, result: AuditOutcome) -> Choice | None:
         """Return what the user must decide, if another reading does not confirm the `result` of `audit`."""
         relations, verdict = self._relations, result.verdict
-        if verdict != Verdict.VIOLATED and (shared := _find_shared_names(self._survey)):
+        if verdict != Verdict.VIOLATED and (shared := find_shared_names(self._survey)):
             return ask_for_processes(shared)  # joining files undoes no violation
         if verdict != Verdict.INCOMPLETE and (choice := self._compare_with_split(verdict)):
             return choice
         if relations is None:
             return None
+        if verdict == Verdict.HOLDS and (choice := self._compare_with_shared_process(result, relations)):
+            return choice
         if self._is_sorted_on_a_guess and relations.contradicts_times and verdict != Verdict.INCOMPLETE:
             by_lines = self._try_merging(relations)
             if by_lines.verdict != verdict and not (verdict == Verdict.VIOLATED and "cycle" in by_lines.doubts):
@@ -162,15 +174,43 @@ class FileReadings:
 
     def _compare_with_split(self, verdict: Verdict) -> Choice | None:
         """Return a choice if the verdict turns round once files such as `node.1.log` are each a process."""
-        merged = _list_merged_files(self._survey)
+        merged = list_merged_files(self._survey)
         if not merged:
             return None
-        names = {self._files[log.number]: _name_by_path(log) for log in merged}
-        by_number = [names.get(file) for file in self._main.options.files]  # a join has renumbered them
-        events = self._main.events.rewrite(partial(_rename_processes, by_number))
-        if self._main._replace(events=events).try_out().verdict in (verdict, Verdict.INCOMPLETE):
+        split = self._rename(self._main, {log.number: name_by_path(log) for log in merged})
+        return ask_for_processes({"path 1": merged[0].path_names[0]}) if _contests(split.try_out(), verdict) else None
+
+    def _compare_with_shared_process(self, result: AuditOutcome, relations: FileRelations) -> Choice | None:
+        """Return a choice if "holds" is lost once files such as `mail-1.log` and `mail-2.log` are one process."""
+        periods = _measure_periods(relations.extents.to_pylist())
+        groups = [logs for logs in self._similar_files if self._may_have_one_writer(logs, periods)]
+        if not groups:
             return None
-        return ask_for_processes({1: merged[0].path_names[0]})
+        words = {log.number: name_by_first_word(log.path) for logs in groups for log in logs}
+        has_times = np.isfinite(list(periods.values())).all()
+        ordered = self._merge(self._unordered, relations) if has_times and self._order != "time" else self._unordered
+        outcome = self._rename(ordered._replace(joined=self._main.joined), words).try_out()
+        if has_times:
+            is_contested = _contests(outcome, Verdict.HOLDS)
+        else:  # nothing orders the files, so only a misfit or a message that two of them get shows two processes
+            is_contested = MISFITS.isdisjoint(outcome.doubts) and outcome.deliveries == result.deliveries
+        return ask_for_processes({"word": words[groups[0][0].number]}) if is_contested else None
+
+    def _may_have_one_writer(self, logs: Sequence[Log], periods: Mapping[int, Period]) -> bool:
+        """Return whether some of these files may follow each other, or have a topic each."""
+        known = {log.number: periods[log.number] for log in logs if log.number in periods}
+        if len(known) < 2:  # spans have no periods
+            return False
+        if np.isnan(list(known.values())).any() or self._are_topics(known):
+            return True
+        first_to_end = min(known.values(), key=lambda period: period[1])
+        return _precedes(first_to_end, max(known.values()), MAX_OVERLAP)
+
+    def _rename(self, reading: _Reading, processes: Mapping[int, str]) -> _Reading:
+        """Return the reading in which the logs with these numbers belong to other processes."""
+        by_file = {self._files[number]: process for number, process in processes.items()}
+        names = [by_file.get(file) for file in reading.options.files]  # a join has renumbered them
+        return reading._replace(events=reading.events.rewrite(partial(rename_processes, names)))
 
     def _check_file_order(self, verdict: Verdict, relations: FileRelations) -> Choice | None:
         """Return a choice if the verdict rests on a guess about the order of the files of a process within a run."""
@@ -188,7 +228,7 @@ class FileReadings:
                 is_contradicted |= is_unchecked and not _follow_each_other(in_order, logs)
             elif self._are_topics(periods):
                 return Choice(UNORDERED_TOPICS, {})
-            elif differ_in_words(logs) and not is_stated:
+            elif not is_stated and (differ_in_words(logs) if self._order else len({*map(name_series, logs)}) > 1):
                 return ask_for_order(all_logs)
         if is_contradicted and self._try_merging(relations).verdict != verdict:
             return ask_names_or_dates(all_logs)
@@ -196,13 +236,11 @@ class FileReadings:
 
     def _list_split_processes(self, relations: FileRelations) -> list[dict[int, Period]]:
         """Return the period of each file, in their order, for each process that has several files in one run."""
-        processes: dict[tuple[int, int], dict[int, Period]] = defaultdict(dict)
+        processes: dict[tuple[int, int], list[dict[str, Any]]] = defaultdict(list)
         for extent in relations.extents.to_pylist():
             if not has_own_order(self._survey.logs[extent["file"]]):
-                periods = processes[extent["run"], extent["process"]]
-                start, end = periods.get(extent["file"], (np.nan, np.nan))
-                periods[extent["file"]] = np.fmin(start, extent["earliest"]), np.fmax(end, extent["latest"])
-        return [periods for periods in processes.values() if len(periods) > 1]
+                processes[extent["run"], extent["process"]].append(extent)
+        return [periods for periods in map(_measure_periods, processes.values()) if len(periods) > 1]
 
     def _has_telling_times(self, periods: Mapping[int, Period]) -> bool:
         """Return whether all files have times, and not all the same. --order lines overrules mere times of day."""
@@ -365,47 +403,10 @@ def _may_share_a_process(survey: LogSurvey) -> bool:
     return count_logs(stats.log for stats in read) > 1 and not has_one_each
 
 
-def _find_shared_names(survey: LogSurvey) -> dict[int, str]:
-    """Where folders name processes, return for each N of `(path N)` a name that joins some of them, but not all."""
-    if survey.options.path_part is not None:
-        return {}
-    executions: dict[str, list[Log]] = defaultdict(list)
-    for stats in survey.stats:
-        for name in stats.executions if stats.messages else ():
-            executions[survey.joined.get(name, name)].append(stats.log)
-    shared = {}
-    for logs in executions.values():
-        paths = {log.form.layout.process or "": log.path_names for log in logs if log.path_names}
-        if not any("/" in process for process in paths):
-            continue
-        has_others = not all(log.path_names for log in logs)
-        for part in range(1, max(map(len, paths.values())) + 1):
-            counts = Counter(names[:part][-1] for names in paths.values())
-            [(name, count)] = counts.most_common(1)
-            if count > 1 and (len(counts) > 1 or has_others):
-                shared[part] = name
-    return shared
-
-
-def _list_merged_files(survey: LogSurvey) -> list[Log]:
-    """Return the files that count as one process, although their paths differ in more than a rotation."""
-    if survey.options.path_part is not None:
-        return []
-    processes: dict[str | None, list[Log]] = defaultdict(list)
-    for log in survey.logs:
-        if log.path_names:
-            processes[log.form.layout.process].append(log)
-    return [log for logs in processes.values() if len({*map(_name_by_path, logs)}) > 1 for log in logs]
-
-
-def _name_by_path(log: Log) -> str:
-    return name_by_whole_path(log.path, log.path_names)
-
-
-def _rename_processes(names: Sequence[str | None], table: pa.Table) -> pa.Table:
-    """Give the events of each file the process that `names` has at its number, unless that is None."""
-    events = restore_columns(table, EVENTS)
-    return set_columns(table, process=pc.coalesce(pa.array(names, pa.string()).take(events["file"]), events["process"]))
+def _contests(other: AuditOutcome, verdict: Verdict) -> bool:
+    """Return whether another naming of the processes gives another verdict, and not merely because it misfits."""
+    is_misfit = other.verdict == Verdict.INCOMPLETE and not MISFITS.isdisjoint(other.doubts)
+    return other.verdict != verdict and not is_misfit
 
 
 def _is_table(group: _Group) -> bool:
@@ -419,6 +420,15 @@ def _leaves_nothing_open(result: AuditOutcome) -> bool:
     """Return whether every message was delivered and compared, and only within processes."""
     is_open = any(document["undelivered"] or document["not_compared"] for document in result.documents)
     return not (is_open or result.rules.key or result.key_field) and len(result.documents) == result.executions
+
+
+def _measure_periods(extents: Iterable[Mapping[str, Any]]) -> dict[int, Period]:
+    """Return the period of each file, given rows of `FileRelations.extents`."""
+    periods: dict[int, Period] = {}
+    for extent in extents:
+        start, end = periods.get(extent["file"], (np.nan, np.nan))
+        periods[extent["file"]] = np.fmin(start, extent["earliest"]), np.fmax(end, extent["latest"])
+    return periods
 
 
 def _precedes(first: Period, second: Period, tolerance: float) -> bool:

@@ -73,14 +73,17 @@ def ask_names_or_dates(logs: Sequence[Log]) -> Choice:
     )
 
 
-def ask_for_processes(shared: Mapping[int, str]) -> Choice:
-    """Return the choice of what names a process. `shared` has a name that files share for each N of `(path N)`."""
+def ask_for_processes(shared: Mapping[str, str]) -> Choice:
+    """Return the choice of what names a process. `shared` has a name that files share under each other naming."""
     options = {"each file is a process": {"field": "process=(path)"}}
-    for part, name in shared.items():
-        options[f"names such as `{name}` are the processes"] = {"field": f"process=(path {part})"}
+    for naming, name in shared.items():
+        options[f"names such as `{name}` are the processes"] = {"field": f"process=({naming})"}
+    other = "'process=(path N)' for the Nth name from the end"
+    if "word" in shared:
+        other = "'process=(word)' for the first word of its name"
     return Choice(
         "no field names the process, and the paths may name it in several ways; give --field 'process=(path)' if "
-        "each file is a process, or else 'process=(path N)' for the Nth name from the end",
+        f"each file is a process, or else {other}",
         options,
     )
 

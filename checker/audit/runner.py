@@ -204,7 +204,7 @@ def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any
         "order": request.rules.order,
         "attempt": request.rules.attempt != "successful" and request.rules.attempt,
         "separate": request.read_options.separate,
-        "path_part": request.read_options.path_part is not None and [request.read_options.path_part],
+        "naming": request.read_options.naming,
         "skew": request.rules.skew,
         "model": request.algorithm and model_digest(load_replayable_model(request.algorithm).model),
         "steps": [[stat.st_size, stat.st_mtime_ns] for stat in steps],

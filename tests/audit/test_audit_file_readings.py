@@ -79,6 +79,7 @@ def codes(logs, **options):
 NAMES = ["{word}.log", "{word}/{word}.csv", "app.log.{n}", "part-0000{n}.parquet", "{word}/part-0.parquet"]
 NAMES += ["zone={word}/rows.json", "seed={n}/app.log", "{n}/{word}.jsonl", "app-2026-01-0{n}.log", "{word}"]
 PROCESS_NAMES = ["{word}/{service}/app.log", "{service}/{word}/app.log", "{word}/{service}.log", "{service}.{word}.log"]
+PROCESS_NAMES += ["{service}-{word}.log", "{service}{n}.csv"]
 FLAGS = [[], [], ["--together", "all"], ["--order", "lines"], ["--order", "lines", "--together", "all"]]
 
 
@@ -349,6 +350,53 @@ def test_files_that_are_joined_without_a_flag_may_be_two_processes_too(tmp_path)
 def test_the_rotated_files_of_such_a_process_stay_together(tmp_path, names):
     files = {"shop.log": "+x +y", "node.2.log": "x y", names[0]: "y", names[1]: "x"}
     assert codes(save_events(tmp_path, files), together="all", attempt="first") == [3, 12, 0]
+
+
+@pytest.mark.parametrize(
+    "names", [("mail-a.log", "mail-b.log"), ("mail2.log", "mail10.log"), ("mail_old.log", "mail.log")]
+)
+def test_files_that_begin_with_one_word_may_be_one_process(tmp_path, names):
+    healthy = save_events(tmp_path / "healthy", {"shop.log": "+x +y", "bill.log": "x y", names[0]: "x", names[1]: "y"})
+    faulty = save_events(tmp_path / "faulty", {"shop.log": "+x +y", "bill.log": "x y", names[0]: "y", names[1]: "x"})
+    assert codes(healthy) == [0]
+    assert codes(faulty) == [3, 0, 12]
+
+
+@pytest.mark.parametrize(("fault", "expected"), [(None, [0]), (2, [3, 0, 12])])
+def test_such_files_may_be_the_topics_of_one_process(tmp_path, fault, expected):
+    save(tmp_path, cut(clinic(fault), "{service}-{topic}.log"), without=["service"])
+    assert codes(tmp_path, together="all", order="merge") == expected
+
+
+def test_workers_that_log_at_the_same_time_are_two_processes(tmp_path):
+    events = ["shop +w", "shop +x", "shop +y", "shop +z", "worker-2 x", "worker-1 w", "worker-2 z", "worker-1 y"]
+    rows = [
+        {"file": file, "op": "send" if "+" in id else "deliver", "id": id[-1]} for file, id in map(str.split, events)
+    ]
+    files = cut(stamp(rows), "{file}.log")
+    assert codes(save(tmp_path / "timed", files, without=["file"])) == [0]
+    assert codes(save(tmp_path / "untimed", files, without=["file", "time"]))[:2] == [3, 0]
+
+
+@pytest.mark.parametrize("without", [[], ["time"]])
+def test_nodes_that_all_get_the_same_messages_are_not_one_process(tmp_path, without):
+    rows = [{"file": "shop", "op": "send", "id": id} for id in "xy"]
+    rows += [{"file": f"node-{n}", "op": "deliver", "id": id} for n in (1, 2) for id in "xy"]
+    assert codes(save(tmp_path, cut(stamp(rows), "{file}.log"), without=["file", *without])) == [0]
+
+
+def test_mere_numbers_do_not_order_untimed_files(tmp_path):
+    files = dict(zip(("export0.csv", "export1.csv"), cut(clinic(2), "{topic}").values(), strict=True))
+    result = precede.audit(save(tmp_path, files, without=["time", "topic"]), together="all")
+    assert result.exit_code == 3 and "each file ends before" in result.json["readings"][0]["condition"]
+    pages = save(tmp_path / "pages", {"page9.csv": clinic()[:14], "page10.csv": clinic()[14:]}, without=["time"])
+    assert codes(pages, together="all") == [3, 0]
+
+
+def test_a_followed_log_takes_no_process_from_its_path(tmp_path, capsys):
+    log = save_events(tmp_path, {"app.log": "+x x"}) / "app.log"
+    assert run(["audit", str(log), "--follow", "--field", "process=(path)"]) == 2
+    assert "--follow reads one log" in capsys.readouterr().err
 
 
 @pytest.mark.slow

@@ -105,8 +105,8 @@ class ReadOptions:
     """Why each file of `notes` was not read."""
     separate: bool = False
     """Whether the user has said that the logs are separate runs (--separate)."""
-    path_part: int | None = None
-    """The N of --field 'process=(path N)', which counts from the file's name upwards; 0 for the whole path."""
+    naming: str | None = None
+    """How paths name processes, such as "path 2" for --field 'process=(path 2)' (see `process_names`)."""
 
     def name(self, path: LogPath) -> str:
         """Return the name of a log in the report."""

@@ -22,14 +22,14 @@ from ..tables import OTHER
 from . import encodings, parquet_logs
 from .detection import JSON, PARQUET, SAMPLE_LINES, SPANS, TRACE, ReadOptions, escape_name
 from .fields import SECONDS_PER_DAY, to_string
+from .process_names import COMPRESSED, DATE_IN_NAME
 from .records import build_events_table
 from .sequence_fields import is_record_timestamp
-from .sources import DATE_IN_NAME, DATE_IN_PATH, Log, read_log
+from .sources import DATE_IN_PATH, Log, read_log
 
-_COMPRESSED = r"\.(?:gz|bz2|xz|zst)$"
-_ROTATION_MARKS = re.compile(rf"[-._]\d+(?:T\d+Z?)?|{_COMPRESSED}")
+_ROTATION_MARKS = re.compile(rf"[-._]\d+(?:T\d+Z?)?|{COMPRESSED}")
 """Matches what rotation adds to a name: an index, a date, and the suffix of a compression."""
-_CERTAIN_MARKS = re.compile(rf"{DATE_IN_NAME.pattern}Z?|\.\d+|{_COMPRESSED}")
+_CERTAIN_MARKS = re.compile(rf"{DATE_IN_NAME.pattern}Z?|\.\d+|{COMPRESSED}")
 """Matches the marks that mean nothing else. `shop-2.log` may well be another run than `shop.log`."""
 _INDEX = re.compile(r"[-._](?:0|[1-9]\d{0,3})")
 """Matches the numbers that count backwards in some tools, and forwards in others."""
@@ -169,7 +169,7 @@ def differ_in_words(logs: Sequence[Log]) -> bool:
 
 def _has_index(log: Log, separators: str = ".") -> bool:
     """Return whether a file's name has no date, and its last mark is an index after one of the `separators`."""
-    marks = _ROTATION_MARKS.findall(re.sub(_COMPRESSED, "", log.path.name))
+    marks = _ROTATION_MARKS.findall(re.sub(COMPRESSED, "", log.path.name))
     is_dated = DATE_IN_NAME.search(log.path.name)
     return any(_INDEX.fullmatch(mark) and mark[0] in separators for mark in marks[-1:]) and not is_dated
 

@@ -18,8 +18,8 @@ from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, field, replace
 from functools import reduce
-from itertools import groupby, islice, takewhile
-from pathlib import Path, PurePath
+from itertools import groupby, islice
+from pathlib import Path
 
 import pyarrow as pa
 import pyarrow.compute as pc
@@ -33,11 +33,11 @@ from ..distributed.datasets import concatenate
 from ..tables import EVENTS, IGNORED
 from . import csv_tables, detection, encodings, json_documents, ndjson, parquet_logs, part_files, precede_traces, shiviz
 from .detection import JSON, NDJSON, PARQUET, SAMPLE_LINES, SPANS, TRACE, LogFormat, ReadOptions
-from .encodings import COMPRESSION_SUFFIXES
 from .fields import FIELD_NAMES, FieldLayout, FolderFields, Record, normalise_name, unknown_field_error
 from .folders import PART_NAME, FoundFile, TablePart, find_table, list_files
 from .garbage_collection import collect_garbage_rarely
 from .nested_lists import infer_nested_layout, list_known_fields
+from .process_names import ProcessNames
 from .records import Entry, build_events_table
 from .span_files import NoSpansError, SpanFile, read_span_file
 from .span_interpretation import build_events
@@ -57,9 +57,6 @@ NON_LOG_SUFFIXES = {
 NON_LOG_STEMS = ("readme", "license", "notes", "makefile", "dockerfile")
 DATE_UNITS = ("year", "month", "week", "day", "hour", "minute")
 DATE_IN_PATH = re.compile(r"(?<![0-9a-f])20\d\d[-_/]?[01]\d[-_/]?[0-3]\d(?:[-_T]?\d+)*")
-ROTATION_ENDING = re.compile(rf"(?:(?<=\.log)\.\d+)?(?:{'|'.join(map(re.escape, COMPRESSION_SUFFIXES))})?$")
-"""Matches what a rotation appends to `app.log`, as in `app.log.2.gz`."""
-DATE_IN_NAME = re.compile(r"[-._]20\d\d[-_]?[01]\d[-_]?[0-3]\d(?:[-_T]?\d+)*")
 
 
 @dataclass(frozen=True)
@@ -85,7 +82,7 @@ class Log:
     is_placed: bool = False
     """Whether the user has named it, and not in the alphabetical order of a shell's pattern."""
     path_names: tuple[str, ...] = ()
-    """If its path names its process: the names that might do so, from that of the file up through its folders."""
+    """If its path names its process: the names that might do so (see `process_names`)."""
 
     @property
     def place(self) -> LogPath | StoragePath:
@@ -154,7 +151,6 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
     if len(files) > MAX_LOGS:
         raise EnvironmentProblem(f"{len(files):,} logs, of which at most {MAX_LOGS:,} are read")
     names = Counter(file.path.name for file in files)
-    endings = Counter(ending for file in files for ending in _list_endings(to_pure_path(file.path)))
     tables: dict[str, dict[LogPath, part_files.Fields]] = defaultdict(dict)
     for path, _, part in files:
         if part:
@@ -165,8 +161,7 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
         shared |= _detect_table(name, parts, named, reading)
     written = {file.part.table for file in files if file.part and PART_NAME.match(file.path.name)}
     common = _find_common_folders(files, reading)
-    routes = _list_path_names([file.path for file in files])
-    stated = _name_stated_processes(routes, reading.path_part)
+    processes = ProcessNames([file.path for file in files], reading.naming)
     logs: list[Log] = []
     for file in (file for file in files if not file.part or file.path in shared):
         path, table = file.path, file.part.table if file.part else None
@@ -180,14 +175,11 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
             # If no field names the process, each file or table is taken as the log of one process.
             has_no_host = form.parser and not ("process" in form.layout.fields or form.layout.process)
             has_several = len(files) > len(tables.get(table or "", [path]))
-            is_stated = reading.path_part is not None
             path_names: tuple[str, ...] = ()
-            if has_no_host or ((has_several or is_stated) and form.layout.missing == ["process"]):
-                process = table or _name_process(to_pure_path(path), endings)
-                if is_stated and (reading.path_part or not table):  # the parts of a table are no files of their own
-                    process = stated[path]
-                path_names = () if table else routes[path]
-                form = replace(form, layout=replace(form.layout, process=detection.escape_name(process)))
+            if has_no_host or ((has_several or reading.naming) and form.layout.missing == ["process"]):
+                process = detection.escape_name(processes.name(path, table))
+                path_names = () if table else processes.path_names[path]
+                form = replace(form, layout=replace(form.layout, process=process))
             is_hidden = file.is_inside and path.name.startswith((".", "_"))
             if is_hidden and form.format != SPANS and len(form.layout.missing) > 1:
                 raise EnvironmentProblem(f"{path}: a hidden file without the fields of events")
@@ -198,8 +190,9 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
     if not logs:
         raise no_logs_error(reading)
     _require_fields(logs, reading)
-    if stated and not any(log.form.layout.process or log.form.layout.missing for log in logs):
-        raise UsageError("--field 'process=(path)' is for sends and deliveries without a field for their process")
+    if reading.naming and not any(log.form.layout.process or log.form.layout.missing for log in logs):
+        option = f"--field 'process=({reading.naming})'"
+        raise UsageError(f"{option} is for sends and deliveries without a field for their process")
     return logs
 
 
@@ -287,50 +280,6 @@ def _detect_table(
         if form and not (form.format == NDJSON and layout.missing == ["sequence"]):
             detected[path] = replace(form, layout=replace(layout, folders=FolderFields([fields[path]])))
     return detected
-
-
-def _list_endings(path: PurePath) -> list[tuple[str, ...]]:
-    """Return the name of a file alone, with its folder, with two folders, and so on."""
-    return [path.parts[-length:] for length in range(1, len(path.parts) + 1)]
-
-
-def _name_process(path: PurePath, endings: Counter[tuple[str, ...]]) -> str:
-    """Name a process after its file, with as many folders as tell it from the others, whose `endings` are counted.
-
-    Kubernetes, for one, writes POD/CONTAINER/0.log.
-    """
-    *folders, name = next((ending for ending in _list_endings(path) if endings[ending] == 1), path.parts)
-    return "/".join([*folders, path.stem]) if folders else _strip_name(name)
-
-
-def _name_stated_processes(routes: dict[LogPath, tuple[str, ...]], part: int | None) -> dict[LogPath, str]:
-    """Return the process of each file under --field 'process=(path N)', where N is `part`; nothing for None."""
-    if part is None:
-        return {}
-    if part == 0:
-        return {path: name_by_whole_path(path, route) for path, route in routes.items()}
-    if all(len(route) < part for route in routes.values()):  # it is a folder that all files share
-        first = Path(to_pure_path(next(iter(routes)))).absolute()
-        return dict.fromkeys(routes, first.parts[-part:][0])
-    return {path: route[:part][-1] for path, route in routes.items()}
-
-
-def name_by_whole_path(path: LogPath, route: Sequence[str]) -> str:
-    """Return a name that a file shares only with its rotated versions. `route` is as in `Log.path_names`."""
-    name = ROTATION_ENDING.sub("", DATE_IN_NAME.sub("", path.name))
-    return "/".join([*reversed(route[1:]), name])
-
-
-def _strip_name(name: str) -> str:
-    return DATE_IN_NAME.sub("", name).split(".")[0]  # the files of several days are one process
-
-
-def _list_path_names(files: Sequence[LogPath]) -> dict[LogPath, tuple[str, ...]]:
-    """Return the name of each file, and those of its folders upwards, without the folders that all files share."""
-    paths = {file: to_pure_path(file) for file in files}
-    levels = zip(*(path.parts[:-1] for path in paths.values()), strict=False)
-    shared = len(list(takewhile(lambda names: len(set(names)) == 1, levels)))
-    return {file: (_strip_name(path.name), *reversed(path.parts[shared:-1])) for file, path in paths.items()}
 
 
 def _require_fields(logs: Sequence[Log], reading: ReadOptions) -> None:

@@ -1,0 +1,78 @@
+"""Name the process of a file after its path, for logs in which no field names it.
+
+The *path names* of a file are its own name up to the first dot, and then the names of its folders upwards, without the
+folders that all files share.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Sequence
+from itertools import takewhile
+from pathlib import Path, PurePath
+
+from precede.checker.spark.remote_files import LogPath, to_pure_path
+from .encodings import COMPRESSION_SUFFIXES
+
+DATE_IN_NAME = re.compile(r"[-._]20\d\d[-_]?[01]\d[-_]?[0-3]\d(?:[-_T]?\d+)*")
+COMPRESSED = rf"(?:{'|'.join(map(re.escape, COMPRESSION_SUFFIXES))})$"
+_ROTATION_INDEX = re.compile(r"(\.(?:log|out|txt|csv|(?:nd)?jsonl?))\.\d+$")
+"""Matches a suffix with an index, as in `app.log.2`. The number of `node.2` may name a process."""
+
+
+class ProcessNames:
+    """Names the processes of a set of files. `naming` is "word", "path" or "path N", if the user has stated one."""
+
+    def __init__(self, files: Sequence[LogPath], naming: str | None) -> None:
+        self._naming = naming
+        paths = {file: to_pure_path(file) for file in files}
+        self._endings = Counter(ending for path in paths.values() for ending in _list_endings(path))
+        levels = zip(*(path.parts[:-1] for path in paths.values()), strict=False)
+        shared = len(list(takewhile(lambda names: len(set(names)) == 1, levels)))
+        self.path_names = {
+            file: (_strip_name(path.name), *reversed(path.parts[shared:-1])) for file, path in paths.items()
+        }
+        self._depth = max(map(len, self.path_names.values()))
+
+    def name(self, file: LogPath, table: str | None) -> str:
+        """Return the process of a file. `table` is the folder of its table, if it is a part file."""
+        names = self.path_names[file]
+        if self._naming and (number := self._naming.partition(" ")[2]):
+            if int(number) > self._depth:  # it is a folder that all files share
+                return Path(to_pure_path(file)).absolute().parts[-int(number) :][0]
+            return names[: int(number)][-1]
+        if table:
+            return table
+        if self._naming == "word":
+            return name_by_first_word(file)
+        return name_by_whole_path(file, names) if self._naming else self._guess(to_pure_path(file))
+
+    def _guess(self, path: PurePath) -> str:
+        """Name a process after its file, with as many folders as tell it from the others.
+
+        Kubernetes, for one, writes POD/CONTAINER/0.log.
+        """
+        *folders, name = next((ending for ending in _list_endings(path) if self._endings[ending] == 1), path.parts)
+        return "/".join([*folders, path.stem]) if folders else _strip_name(name)
+
+
+def name_by_whole_path(file: LogPath, path_names: Sequence[str]) -> str:
+    """Return a name that a file shares only with its rotated versions."""
+    name = re.sub(COMPRESSED, "", DATE_IN_NAME.sub("", file.name))
+    return "/".join([*reversed(path_names[1:]), _ROTATION_INDEX.sub(r"\1", name)])
+
+
+def name_by_first_word(file: LogPath) -> str:
+    """Return the first word of a file's name, such as "mail" for `mail-old.log`, `mail2.log` and `01_mail.log`."""
+    name = _strip_name(file.name)
+    return word[0] if (word := re.search(r"[^\W\d_]+", name)) else name
+
+
+def _strip_name(name: str) -> str:
+    return DATE_IN_NAME.sub("", name).split(".")[0]  # the files of several days are one process
+
+
+def _list_endings(path: PurePath) -> list[tuple[str, ...]]:
+    """Return the name of a file alone, with its folder, with two folders, and so on."""
+    return [path.parts[-length:] for length in range(1, len(path.parts) + 1)]
