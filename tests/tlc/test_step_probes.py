@@ -134,6 +134,24 @@ def test_a_step_that_the_explanation_cannot_take_is_named(tmp_path, monkeypatch)
     assert result.exit_code == 12 and 2 not in result.trace.executed and 3 in result.trace.executed
 
 
+LATE_ERROR = r"""---- MODULE LateError ----
+EXTENDS Naturals
+VARIABLE x
+Init == x = 0
+Next == x < 5 /\ x' = x + 1
+Undefined(n) == CHOOSE m \in {} : m > n
+Zero == x = 0
+===="""
+
+
+def test_an_error_in_a_further_run_is_cited_at_its_line_in_the_users_file(tmp_path, monkeypatch):
+    write_action = explanation_runner.write_action
+    monkeypatch.setattr(explanation_runner, "write_action", lambda marks: rf"Undefined(x) /\ {write_action(marks)}")
+    (tmp_path / "LateError.tla").write_text(LATE_ERROR)
+    warnings = precede.tlc(tmp_path / "LateError.tla", invariant="Zero").warnings
+    assert any(one.startswith(INCOMPLETE) and one.endswith("LateError.tla:6)") for one in warnings), warnings
+
+
 def test_further_runs_that_fail_are_each_said_in_one_line(tmp_path, monkeypatch):
     monkeypatch.setattr(probe_module, "CALLS_MODULE", probe_module.CALLS_MODULE.replace("====", "x\n===="))
     monkeypatch.setattr(explanation_runner, "write_action", lambda marks: "Undefined")

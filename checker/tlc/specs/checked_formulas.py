@@ -80,7 +80,7 @@ class CheckedFormulas:
         symbol = self.overrides.get(symbol, symbol)
         if symbol in self.values:
             return []
-        return [*symbol.findall("body/*"), *self._substituted.get(symbol, {}).values()]
+        return [*symbol.parts, *self._substituted.get(symbol, {}).values()]
 
     def origin(self, node: Node) -> tuple[str, str]:
         """Return the module and the name of the definition that a node uses; two empty strings for any other node."""
@@ -91,7 +91,7 @@ class CheckedFormulas:
     def expand(self, node: Node) -> list[Node]:
         """Return the direct parts of a node, and what its symbol stands for."""
         symbol = self.symbol_of(node)
-        return [*node.sets, *node.operands, *node.findall("body/*"), *([] if symbol is None else self.meanings(symbol))]
+        return [*node.parts, *([] if symbol is None else self.meanings(symbol))]
 
     def walk(self, roots: Iterable[Node], expand: Expand | None = None) -> Iterator[Node]:
         """Yield each node that the roots lead to, once, in the order of reading."""

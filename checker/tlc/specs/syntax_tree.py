@@ -113,6 +113,11 @@ class Node(ElementTree.Element):
         r"""The S of each `x \in S` with which it binds variables."""
         return [bound[-1] for bound in self.iterfind("boundSymbols/bound")]
 
+    @cached_property
+    def parts(self) -> list[Node]:
+        """The expressions directly inside it: its sets, its operands and its body."""
+        return [*self.sets, *self.operands, *self.findall("body/*")]
+
     @property
     def parameters(self) -> list[Node]:
         """The symbols of a definition's parameters."""

@@ -155,6 +155,9 @@ class Companions:
             config.assign(placeholder, f"<- {companion}")
         for name, module in self.workspace.modules.items():
             definitions = [one for one in self._written if one.span.module == name]
+            for one in sorted(definitions, key=lambda one: one.span, reverse=True):
+                added = 1 + sum(1 + text.count("\n") for _, text in self._written[one].values())
+                module.breaks += [one.span.last_line] * added  # so that TLC's errors are cited at the user's lines
             if definitions:
                 module.text = self._insert(module.text, definitions)
                 extend_module(module, "PrecedePrinting")
@@ -200,7 +203,7 @@ class Companions:
             return [node]
         if node.builtin == "$Nop":  # a reference such as Inv!2, whose operand stands elsewhere
             return []
-        return [found for child in node if child.tag != "location" for found in self._list_bulleted(child)]
+        return [found for part in node.parts for found in self._list_bulleted(part)]
 
     def _is_original(self, symbol: Node) -> bool:
         if symbol.find("body/*") is None or symbol.body.tag == "SubstInNode":

@@ -103,8 +103,8 @@ class Sites(list[Site]):
 
 
 def write_sequence(*reports: str) -> str:
-    """Return a report that makes these in order."""
-    return "(" + (" /\\ ".join(report for report in reports if report != "TRUE") or "TRUE") + ")"
+    """Return a report that makes these in order. The bundled TLC is slow to read long lines, so each has its own."""
+    return "(" + (" /\\\n".join(report for report in reports if report != "TRUE") or "TRUE") + ")"
 
 
 def write_if(test: str, then: str, otherwise: str = "TRUE") -> str:
