@@ -14,6 +14,7 @@ from precede.checker.tlc.common.values import (
     TlaParseError,
     format_value,
     function,
+    is_same,
     parse_state,
     parse_value,
     record,
@@ -86,3 +87,10 @@ def test_a_state_is_parsed_into_its_variables():
 def test_a_malformed_state_is_refused():
     with pytest.raises(TlaParseError):
         parse_state("Stuttering")
+
+
+def test_values_are_the_same_whatever_the_order_of_members_but_true_is_not_1():
+    names = [f"n{'0' * zeros}1" for zeros in range(9)]  # equal as numbers
+    first, second = (parse_value(f"{{{', '.join(order)}}}") for order in (names, names[::-1]))
+    assert is_same(first, second)
+    assert not is_same(parse_value("[a |-> {<<1>>}]"), parse_value("[a |-> {<<TRUE>>}]"))

@@ -57,6 +57,13 @@ class Function:
         """The pairs in a fixed order. Sorting formats each argument, which may be a whole message."""
         return sorted(self.pairs, key=lambda pair: natural_order(format_value(pair[0])))
 
+    @cached_property
+    def text(self) -> str:
+        """The function in TLA+ syntax. Many states and reports share it."""
+        if is_record(self):
+            return f"[{', '.join(f'{name} |-> {format_value(part)}' for name, part in self.sorted_pairs)}]"
+        return f"({' @@ '.join(f'{format_value(key)} :> {format_value(part)}' for key, part in self.sorted_pairs)})"
+
 
 @dataclass(frozen=True)
 class Process:
@@ -148,25 +155,12 @@ def format_value(value: Value) -> str:
         return f"p{value.number}"
     if isinstance(value, frozenset):
         return f"{{{', '.join(format_members(value))}}}"
-    if is_record(value):
-        return f"[{', '.join(f'{name} |-> {format_value(part)}' for name, part in list_pairs(value))}]"
-    if isinstance(value, Function):
-        return f"({' @@ '.join(f'{format_value(key)} :> {format_value(part)}' for key, part in list_pairs(value))})"
-    return value.text if isinstance(value, Symbol) else str(value)
+    return value.text if isinstance(value, Symbol | Function) else str(value)
 
 
 def is_same(first: Value, second: Value) -> bool:
     """Return whether two values are equal in TLA+. Python's == also takes 1 for TRUE, at any depth."""
-    if first is second:
-        return True
-    if type(first) is not type(second) or first != second:
-        return False
-    if isinstance(first, Function):
-        return is_same(first.pairs, second.pairs)
-    if isinstance(first, frozenset):
-        partners = {member: member for member in second}
-        return all(is_same(member, partners[member]) for member in first)
-    return not isinstance(first, tuple) or all(map(is_same, first, second))
+    return first is second or (first == second and format_value(first) == format_value(second))
 
 
 def format_members(values: Iterable[Value]) -> list[str]:
@@ -174,9 +168,10 @@ def format_members(values: Iterable[Value]) -> list[str]:
     return sorted(map(format_value, values), key=natural_order)
 
 
+@lru_cache(maxsize=1024)
 def natural_order(text: str) -> str:
-    """Return a sort key under which 2 precedes 10."""
-    return _DIGITS.sub(lambda digits: digits[0].rjust(10, "0"), text)
+    """Return a sort key under which 2 precedes 10, and no two texts tie, not even n1 and n01."""
+    return _DIGITS.sub(lambda digits: digits[0].rjust(10, "0"), text) + "\0" + text
 
 
 def is_record(value: Value) -> bool:

@@ -219,24 +219,29 @@ def _listing_command(trace: TlaTrace, file: str | None) -> list[Text]:
 
 def count_printed_lines(findings: Sequence[Finding]) -> int:
     """Return the lines that a reason takes in a pipe. The terminal's own width must not change what a trace stores."""
-    return sum(_count_wrapped(line.plain) for line in _format_findings(findings, whole=False))
+    return sum(map(_count_wrapped, _omit_repeated_locations(findings)))
 
 
 @lru_cache(maxsize=1024)
-def _count_wrapped(line: str) -> int:
-    return len(fit_lines([line], hang=4, width=WIDTH))
+def _count_wrapped(finding: Finding) -> int:
+    return len(fit_lines(_format_findings([finding], whole=False), hang=4, width=WIDTH))
+
+
+def _omit_repeated_locations(findings: Sequence[Finding]) -> Iterator[Finding]:
+    previous = ""
+    for finding in findings:
+        yield finding._replace(location="") if finding.location == previous else finding
+        previous = finding.location or previous
 
 
 def _format_findings(findings: Sequence[Finding], whole: bool) -> Iterator[Text]:
     """Yield a line for each finding. A location is given where it differs from the one before."""
-    previous = ""
-    for finding in findings:
-        place = "" if finding.location in ("", previous) else f"{printable(finding.location)}: "
+    for finding in _omit_repeated_locations(findings):
+        place = f"{printable(finding.location)}: " if finding.location else ""
         since = f" ({finding.since})" if finding.since else ""
         indent = "  " * (finding.depth + 1)
         text = printable(finding._replace(outcome=_shorten(finding.outcome, whole)).text)
         yield Text.assemble(indent, (place, "dim"), text, (since, "yellow"))
-        previous = finding.location or previous
 
 
 def _run_lines(trace: TlaTrace, steps: list[int], initial: bool, whole: bool, states: bool = False) -> Iterator[Text]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Sequence
+from functools import cache
 from typing import NamedTuple
 
 from ...common.values import Value, format_value, parse_value
@@ -35,7 +36,7 @@ PrecedeSucceed(p_unused) == TRUE \/ (TLCSet(83, TRUE) /\ FALSE)
 PrecedeHasFailed(p_unused) == TLCGet(82) /\ ~TLCGet(83)
 PrecedeSetLevel(p_level) == TLCSet(85, p_level)
 """
-PRINTED_MARK = re.compile(r'<<\s*"precede marks",(.*?),\s*"precede marked"\s*>>', re.DOTALL)
+PRINTED_MARK = re.compile(r'<<\s*"precede marks",\s*(\d+),(.*?),\s*"precede marked"\s*>>', re.DOTALL)
 
 Case = tuple[str, ...]
 """The values in TLA+ notation."""
@@ -140,9 +141,10 @@ class Marks:
     def read(self, printed: str) -> Iterator[Mark]:
         """Yield the print marks in TLC's output. Raises TlaParseError."""
         _, *pieces = PRINTED_MARK.split(printed)
-        for text, report in zip(pieces[::2], pieces[1::2], strict=True):
-            number, case, value = parse_value(f"<<{text}>>")
-            yield Mark(self.subjects[number], tuple(map(format_value, case)), value, report)
+        parse = cache(parse_value)  # the same cases and states come in many marks
+        for number, text, report in zip(pieces[::3], pieces[1::3], pieces[2::3], strict=True):
+            case, value = parse(f"<<{text}>>")
+            yield Mark(self.subjects[int(number)], tuple(map(format_value, case)), value, report)
 
     def read_causes(self, mark: Mark, states: Sequence[State]) -> list[Finding]:
         """Return the lines of the report after a print mark, which was made in the last of these states."""
