@@ -14,6 +14,7 @@ import zipfile
 import zlib
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import cached_property
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -48,7 +49,7 @@ class Jar:
     path: Path
     origin: str = ""
 
-    @property
+    @cached_property
     def built(self) -> str:
         """The day of the build, such as 2020-01-30; empty if unknown. Such strings compare like their dates."""
         pattern = rb"^(?:Implementation-Version|Build-TimeStamp): .*?(\d{4}-\d\d-\d\d)"

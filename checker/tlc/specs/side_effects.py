@@ -27,8 +27,9 @@ WRITERS = {
     ),
 }
 """For each module and operator that writes a file: a definition with the result of a successful call."""
-READERS = r"Deserialize\b|\bCSVRe(?:ad|cords)\b"
-COMMANDS = r"\bIO(?:Env)?Exec(?:Template)?\b"
+# A search is much faster if each branch starts with a literal, so these test the start of the word after that.
+READERS = r"Deserialize\b|CSV(?<=\bCSV)Re(?:ad|cords)\b"
+COMMANDS = r"IO(?<=\bIO)(?:Env)?Exec(?:Template)?\b"
 
 
 def find_working_folder(workspace: Workspace) -> Path:

@@ -26,8 +26,8 @@ from .pluscal_map import ALGORITHM, TRANSLATION, AlgorithmMap
 
 MAX_MODULE_BYTES = 2**24
 MAX_DATA_BYTES = 2**28
-HEADER = re.compile(r"(?<!-)-{4,}[ \t]*MODULE\s+(\w+)\s*-{4,}")
-HEADER_OR_END = re.compile(rf"{HEADER.pattern}|={{4,}}")
+HEADER = re.compile(r"-(?<!--)-{3,}[ \t]*MODULE\s+(\w+)\s*-{4,}")
+HEADER_OR_END = re.compile(rf"{HEADER.pattern}|====+")  # a search is much faster if each branch starts with a literal
 IMPORT = re.compile(r"\bEXTENDS\s+(\w+(?:\s*,\s*\w+)*)|\bINSTANCE\s+(\w+)")
 CONSTANTS = re.compile(r"\bCONSTANTS?\s+(\w+(?:\s*,\s*\w+)*)")
 STRING = re.compile(r'"((?:[^"\\\n]|\\.)*)"')
@@ -218,7 +218,7 @@ class Workspace:
             extends = f"EXTENDS {PROOF_LIBRARIES[name]}" if PROOF_LIBRARIES[name] else ""
             (self.folder / f"{name}.tla").write_text(f"---- MODULE {name} ----\n{extends}\n====\n", encoding="utf-8")
         outside = (blank_spans(module.code, _find_theorems(module.code)) for module in self.modules.values())
-        used = {word for text in outside for word in re.findall(r"\w+", text)}
+        used = set(re.findall(r"\w+", "\n".join(outside))) if self.missing_proof_libraries else set()
         for name, module in self.modules.items():
             skipped = _find_proofs(module.code, used) if self.missing_proof_libraries else ()
             (self.folder / f"{name}.tla").write_text(blank_spans(module.text, skipped), encoding="utf-8")
