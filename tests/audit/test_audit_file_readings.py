@@ -116,6 +116,7 @@ def follow_true_readings(words, files, report):
 
 
 @pytest.mark.slow
+@pytest.mark.every_change
 def test_a_log_that_is_cut_at_random_never_gets_the_opposite_verdict(tmp_path):
     folders = (tmp_path / f"case{n}" for n in count())
 

@@ -42,6 +42,7 @@ def test_a_late_fault_in_implicit_code_is_refused_with_its_line(name):
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_counterexample_search")
 @pytest.mark.parametrize("name", ["Correct", *LATE_FAULTS])
+@pytest.mark.every_change
 def test_only_the_model_without_a_late_fault_is_proved(name):
     found = prove(f"{FILE}:{name}", sends=2, seeds=1)
     assert found.verdict == ("proved" if name == "Correct" else "outside the subset"), found

@@ -91,6 +91,7 @@ def test_a_violation_beyond_the_bound_is_found_in_the_random_runs(prove):
     ("Crash", "CausalOrder"), ("Fifty", "CausalOrder"), ("Byte", "CausalOrder"), ("Tired", "Delivery"),
     ("Forgetful", "CausalOrder"),
 ])  # fmt: skip
+@pytest.mark.every_change
 def test_a_bug_that_no_short_run_shows_makes_a_condition_false(model, name):
     assert is_late_bug_refuted(getattr(provable, model), provable.Slices, name, dests="broadcast")
 

@@ -189,6 +189,7 @@ def test_agreement_is_not_claimed_for_the_faults_that_the_rule_is_proved_with():
     ("SkipsGap", {(f"{LEAVES_UNCHANGED} state.clock", 11)}), ("GivesUp", {(f"{LEAVES_UNCHANGED} state.arrivals", 20)}),
     ("Window", {(IS_KEPT, 25)}), ("KeepsOnlyKey", {(IS_KEPT, 31)}), ("CountsWaits", set()),
 ])  # fmt: skip
+@pytest.mark.every_change
 def test_a_packet_that_may_not_just_wait_gives_an_obligation_at_its_line(name, expected):
     problem = build_problem(f"{CASES}/waits.py:{name}")
     rule = build_rule(problem.calls.model, observe_runs(problem).find_buffer(), problem.calls.start(1))

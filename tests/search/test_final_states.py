@@ -73,6 +73,7 @@ def has_endless_run(oracle):
     ids=str,
 )  # fmt: skip
 @pytest.mark.parametrize("model", [Counts, TicksAfterOne, TicksAfterTwo, MayTick, "bss", "flooding"])
+@pytest.mark.every_change
 def test_each_search_sees_the_quiescent_states_of_the_reference(model, options, monkeypatch):
     def noted(final_states):
         seen.add(final_states)

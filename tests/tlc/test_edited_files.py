@@ -43,6 +43,7 @@ def check():
     return precede.tlc("MC.tla", workers=1, messages="none")
 
 
+@pytest.mark.every_change
 def test_an_edit_of_the_configuration_or_of_an_extended_module_changes_the_verdict(folder):
     edit(folder / "MC.cfg", "Top = 3", "Top = 4")
     assert check().verdict == "violated"
@@ -52,6 +53,7 @@ def test_an_edit_of_the_configuration_or_of_an_extended_module_changes_the_verdi
     assert check().verdict == "violated"
 
 
+@pytest.mark.every_change
 def test_an_old_translation_of_an_extended_module_does_not_hold_for_a_broken_algorithm(folder, capfd):
     edit(folder / "Base.tla", "x := x + 1", "x := x + 2")
     result = check()
