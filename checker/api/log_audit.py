@@ -57,7 +57,7 @@ READING_OPTIONS = (
     "skew", "separate",
 )  # fmt: skip
 """The options that a suggested command repeats."""
-PATH_FIELD = re.compile(r"process=\((word|path(?: [1-9]\d?)?)\)")
+PATH_FIELD = re.compile(r"process=\((word(?: \w+)+|path(?: [1-9]\d?)?)\)")
 """Matches the --field that says which part of a file's path names its process."""
 MAX_FOLLOWED_LINES = 1000
 """How many of its last lines the result of `follow` keeps."""

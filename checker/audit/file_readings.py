@@ -50,6 +50,7 @@ from .readings import (
     Choice,
     ask_for_order,
     ask_for_processes,
+    ask_for_words,
     ask_lines_or_times,
     ask_names_or_dates,
     ask_one_or_several,
@@ -178,7 +179,7 @@ class FileReadings:
         if not merged:
             return None
         split = self._rename(self._main, {log.number: name_by_path(log) for log in merged})
-        return ask_for_processes({"path 1": merged[0].path_names[0]}) if _contests(split.try_out(), verdict) else None
+        return ask_for_processes({1: merged[0].path_names[0]}) if _contests(split.try_out(), verdict) else None
 
     def _compare_with_shared_process(self, result: AuditOutcome, relations: FileRelations) -> Choice | None:
         """Return a choice if "holds" is lost once files such as `mail-1.log` and `mail-2.log` are one process."""
@@ -186,15 +187,14 @@ class FileReadings:
         groups = [logs for logs in self._similar_files if self._may_have_one_writer(logs, periods)]
         if not groups:
             return None
-        words = {log.number: name_by_first_word(log.path) for logs in groups for log in logs}
-        has_times = np.isfinite(list(periods.values())).all()
-        ordered = self._merge(self._unordered, relations) if has_times and self._order != "time" else self._unordered
-        outcome = self._rename(ordered._replace(joined=self._main.joined), words).try_out()
-        if has_times:
-            is_contested = _contests(outcome, Verdict.HOLDS)
-        else:  # nothing orders the files, so only a misfit or a message that two of them get shows two processes
-            is_contested = MISFITS.isdisjoint(outcome.doubts) and outcome.deliveries == result.deliveries
-        return ask_for_processes({"word": words[groups[0][0].number]}) if is_contested else None
+        reading = self._unordered._replace(joined=self._main.joined)
+        if np.isfinite(list(periods.values())).all():
+            ordered = reading if self._order == "time" else self._merge(reading, relations)
+            if not _contests(self._try_one_process(ordered, groups), Verdict.HOLDS):
+                return None
+        else:  # nothing orders the files, so no trial can confirm the verdict
+            groups = [logs for logs in groups if not _shows_replicas(self._try_one_process(reading, [logs]), result)]
+        return ask_for_words({name_by_first_word(logs[0].path) for logs in groups}) if groups else None
 
     def _may_have_one_writer(self, logs: Sequence[Log], periods: Mapping[int, Period]) -> bool:
         """Return whether some of these files may follow each other, or have a topic each."""
@@ -203,8 +203,14 @@ class FileReadings:
             return False
         if np.isnan(list(known.values())).any() or self._are_topics(known):
             return True
-        first_to_end = min(known.values(), key=lambda period: period[1])
-        return _precedes(first_to_end, max(known.values()), MAX_OVERLAP)
+        *others, last_to_start = sorted(known.values())
+        first_to_end = min(others, key=lambda period: period[1])
+        return _follow_each_other([first_to_end, last_to_start], logs)
+
+    def _try_one_process(self, reading: _Reading, groups: Sequence[Sequence[Log]]) -> AuditOutcome:
+        """Return the outcome if each group of similar files is one process."""
+        words = {log.number: name_by_first_word(log.path) for logs in groups for log in logs}
+        return self._rename(reading, words).try_out()
 
     def _rename(self, reading: _Reading, processes: Mapping[int, str]) -> _Reading:
         """Return the reading in which the logs with these numbers belong to other processes."""
@@ -407,6 +413,12 @@ def _contests(other: AuditOutcome, verdict: Verdict) -> bool:
     """Return whether another naming of the processes gives another verdict, and not merely because it misfits."""
     is_misfit = other.verdict == Verdict.INCOMPLETE and not MISFITS.isdisjoint(other.doubts)
     return other.verdict != verdict and not is_misfit
+
+
+def _shows_replicas(as_one: AuditOutcome, apart: AuditOutcome) -> bool:
+    """Return whether files that were tried `as_one` process get the same messages, or are addressed by their names."""
+    has_copies = as_one.deliveries < apart.deliveries
+    return "not-addressed" in as_one.doubts or (has_copies and as_one.verdict != Verdict.VIOLATED)
 
 
 def _is_table(group: _Group) -> bool:

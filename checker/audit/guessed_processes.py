@@ -47,8 +47,8 @@ def list_similar_files(survey: LogSurvey) -> list[list[Log]]:
     return similar
 
 
-def find_shared_names(survey: LogSurvey) -> dict[str, str]:
-    """Where folders name processes, return for each naming "path N" a name that joins some of them, but not all."""
+def find_shared_names(survey: LogSurvey) -> dict[int, str]:
+    """Where folders name processes, return for each N of `(path N)` a name that joins some of them, but not all."""
     shared = {}
     for logs in _group_by_execution(survey):
         paths = {log.form.layout.process or "": log.path_names for log in logs if log.path_names}
@@ -59,7 +59,7 @@ def find_shared_names(survey: LogSurvey) -> dict[str, str]:
             counts = Counter(names[:part][-1] for names in paths.values())
             [(name, count)] = counts.most_common(1)
             if count > 1 and (len(counts) > 1 or has_others):
-                shared[f"path {part}"] = name
+                shared[part] = name
     return shared
 
 

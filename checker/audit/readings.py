@@ -5,7 +5,7 @@ Where precede has to guess among them, it gives a verdict only if they agree. Ot
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from precede.checker.core.trace.values import printable
@@ -16,6 +16,7 @@ ONE_LOG = "all"
 SUCCESSIVE = "each file ends before the next one in this command begins"
 """The condition of a command with --order lines that names the files."""
 SEPARATE_RUNS: dict[str, dict[str, Any]] = {"they are separate runs": {"separate": True, "together": None}}
+OWN_PROCESSES: dict[str, dict[str, Any]] = {"each file is a process": {"field": "process=(path)"}}
 UNORDERED_TOPICS = "a process has a file for each topic, and no dates order its events across them; log their times"
 Restate = Callable[..., str]
 """Returns the user's command with the options that its keywords change."""
@@ -73,18 +74,26 @@ def ask_names_or_dates(logs: Sequence[Log]) -> Choice:
     )
 
 
-def ask_for_processes(shared: Mapping[str, str]) -> Choice:
-    """Return the choice of what names a process. `shared` has a name that files share under each other naming."""
-    options = {"each file is a process": {"field": "process=(path)"}}
-    for naming, name in shared.items():
-        options[f"names such as `{name}` are the processes"] = {"field": f"process=({naming})"}
-    other = "'process=(path N)' for the Nth name from the end"
-    if "word" in shared:
-        other = "'process=(word)' for the first word of its name"
+def ask_for_processes(shared: Mapping[int, str]) -> Choice:
+    """Return the choice of what names a process. `shared` has a name that files share for each N of `(path N)`."""
+    options = dict(OWN_PROCESSES)
+    for part, name in shared.items():
+        options[f"names such as `{name}` are the processes"] = {"field": f"process=(path {part})"}
     return Choice(
         "no field names the process, and the paths may name it in several ways; give --field 'process=(path)' if "
-        f"each file is a process, or else {other}",
+        "each file is a process, or else 'process=(path N)' for the Nth name from the end",
         options,
+    )
+
+
+def ask_for_words(words: Collection[str]) -> Choice:
+    """Return the choice for files that may be one process, because their names begin with the same of these words."""
+    field = f"process=(word {' '.join(sorted(words))})"
+    condition = " and ".join(f"the files of `{word}` are one process" for word in sorted(words))
+    return Choice(
+        "no field names the process, and files with similar names may be one; give --field 'process=(path)' if each "
+        f"file is a process, or else '{field}'",
+        {**OWN_PROCESSES, condition: {"field": field}},
     )
 
 

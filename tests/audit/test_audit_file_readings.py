@@ -386,6 +386,43 @@ def test_nodes_that_all_get_the_same_messages_are_not_one_process(tmp_path, with
     assert codes(save(tmp_path, cut(stamp(rows), "{file}.log"), without=["file", *without])) == [0]
 
 
+def save_timed_events(folder, files):
+    """Save files of events such as "+x@1", a send in the second 1, without a process. An event may lack its time."""
+
+    def describe(event):
+        id, _, second = event.lstrip("+").partition("@")
+        return {"op": "send" if "+" in event else "deliver", "id": id} | ({"time": int(second)} if second else {})
+
+    return save(folder, {name: [*map(describe, events.split())] for name, events in files.items()})
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"shop.log": "+x +y r +z", "mail_old.log": "y +r", "mail.log": "x z"},
+        {"shop.log": "+x +y", "mail-1.log": "y", "mail-2.log": "x", "node-1.log": "x y", "node-2.log": "x y"},
+        {"shop.log": "+w +x +y", "mail-1.log": "w y", "mail-2.log": "w x"},
+        {"shop.log": "+x@0 +y@1 +z@3", "mail-1.log": "y@2", "mail-2.log": "x@2 z@5"},
+    ],
+    ids=["a reply", "beside replicas", "a redelivery", "in one second"],
+)
+def test_a_fault_between_similar_files_does_not_hold(tmp_path, files):
+    _, shared = precede.audit(save_timed_events(tmp_path, files)).json["readings"]
+    assert shared["condition"] == "the files of `mail` are one process"
+
+
+def test_a_stated_word_leaves_other_similar_files_apart(tmp_path):
+    files = {"shop.log": "+w@0 +x@1 +y@2 +z@3", "mail-1.log": "w@1 x@4", "mail-2.log": "y@5 z@8"}
+    save_timed_events(tmp_path, files | {"worker-1.log": "y@4 z@5", "worker-2.log": "w@7 x@8"})
+    assert codes(tmp_path) == [3, 0, 12]
+    assert codes(tmp_path, field="process=(word mail)", together="all") == [0]
+
+
+def test_an_index_after_another_suffix_than_log_may_name_a_process(tmp_path):
+    files = {"shop.log": "+w@0 +x@1 +y@2 +z@3", "worker.out.1": "w@5 y@7", "worker.out.2": "x@4 z@6"}
+    assert codes(save_timed_events(tmp_path, files), field="process=(path)") == [0]
+
+
 def test_mere_numbers_do_not_order_untimed_files(tmp_path):
     files = dict(zip(("export0.csv", "export1.csv"), cut(clinic(2), "{topic}").values(), strict=True))
     result = precede.audit(save(tmp_path, files, without=["time", "topic"]), together="all")

@@ -17,15 +17,15 @@ from .encodings import COMPRESSION_SUFFIXES
 
 DATE_IN_NAME = re.compile(r"[-._]20\d\d[-_]?[01]\d[-_]?[0-3]\d(?:[-_T]?\d+)*")
 COMPRESSED = rf"(?:{'|'.join(map(re.escape, COMPRESSION_SUFFIXES))})$"
-_ROTATION_INDEX = re.compile(r"(\.(?:log|out|txt|csv|(?:nd)?jsonl?))\.\d+$")
-"""Matches a suffix with an index, as in `app.log.2`. The number of `node.2` may name a process."""
+_ROTATION_INDEX = re.compile(r"(?<=\.log)\.\d+$")
+"""Matches the index of `app.log.2`. Elsewhere, as in `worker.out.2`, the number may name a process."""
 
 
 class ProcessNames:
-    """Names the processes of a set of files. `naming` is "word", "path" or "path N", if the user has stated one."""
+    """Names the processes of a set of files. A user may state the `naming`: "path", "path N" or "word WORD..."."""
 
     def __init__(self, files: Sequence[LogPath], naming: str | None) -> None:
-        self._naming = naming
+        self._kind, *self._arguments = (naming or "guess").split()
         paths = {file: to_pure_path(file) for file in files}
         self._endings = Counter(ending for path in paths.values() for ending in _list_endings(path))
         levels = zip(*(path.parts[:-1] for path in paths.values()), strict=False)
@@ -38,15 +38,16 @@ class ProcessNames:
     def name(self, file: LogPath, table: str | None) -> str:
         """Return the process of a file. `table` is the folder of its table, if it is a part file."""
         names = self.path_names[file]
-        if self._naming and (number := self._naming.partition(" ")[2]):
-            if int(number) > self._depth:  # it is a folder that all files share
-                return Path(to_pure_path(file)).absolute().parts[-int(number) :][0]
-            return names[: int(number)][-1]
+        if self._kind == "path" and self._arguments:
+            number = int(self._arguments[0])
+            if number > self._depth:  # it is a folder that all files share
+                return Path(to_pure_path(file)).absolute().parts[-number:][0]
+            return names[:number][-1]
         if table:
             return table
-        if self._naming == "word":
+        if self._kind == "word" and name_by_first_word(file) in self._arguments:
             return name_by_first_word(file)
-        return name_by_whole_path(file, names) if self._naming else self._guess(to_pure_path(file))
+        return name_by_whole_path(file, names) if self._kind == "path" else self._guess(to_pure_path(file))
 
     def _guess(self, path: PurePath) -> str:
         """Name a process after its file, with as many folders as tell it from the others.
@@ -60,13 +61,14 @@ class ProcessNames:
 def name_by_whole_path(file: LogPath, path_names: Sequence[str]) -> str:
     """Return a name that a file shares only with its rotated versions."""
     name = re.sub(COMPRESSED, "", DATE_IN_NAME.sub("", file.name))
-    return "/".join([*reversed(path_names[1:]), _ROTATION_INDEX.sub(r"\1", name)])
+    return "/".join([*reversed(path_names[1:]), _ROTATION_INDEX.sub("", name)])
 
 
 def name_by_first_word(file: LogPath) -> str:
     """Return the first word of a file's name, such as "mail" for `mail-old.log`, `mail2.log` and `01_mail.log`."""
     name = _strip_name(file.name)
-    return word[0] if (word := re.search(r"[^\W\d_]+", name)) else name
+    word = re.search(r"[^\W\d_]+", name) or re.search(r"\w+", name)
+    return word[0] if word else "_"
 
 
 def _strip_name(name: str) -> str:
