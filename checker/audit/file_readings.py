@@ -128,8 +128,7 @@ class FileReadings:
         needs_relations |= options.rules.order != "time" and _may_share_a_process(survey)
         if not needs_relations or not any(stats.messages for stats in survey.stats):
             return
-        names_senders = all(log.form.layout.sampled_fields("sender") for log in survey.logs)
-        relations = self._relations = FileRelations.of(events.relate(Query(self._runs, names_senders)))
+        relations = self._relations = self._relate(events)
         self._topics = relations.find_topics()
         self._groups = list(self._list_groups(relations)) if has_runs else []
         if merges:
@@ -187,13 +186,17 @@ class FileReadings:
         groups = [logs for logs in self._similar_files if self._may_have_one_writer(logs, periods)]
         if not groups:
             return None
-        reading = self._unordered._replace(joined=self._main.joined)
-        if np.isfinite(list(periods.values())).all():
-            ordered = reading if self._order == "time" else self._merge(reading, relations)
-            if not _contests(self._try_one_process(ordered, groups), Verdict.HOLDS):
+        if np.isnan(list(periods.values())).any():  # nothing orders the files, so no trial can confirm the verdict
+            groups = [logs for logs in groups if not self._are_replicas(logs, result)]
+        else:
+            shared = self._share_processes(groups)
+            shared_relations = self._relate(shared.events)
+            if self._order == "time":
+                shared = shared.with_rules(has_row_order=not shared_relations.has_ties)
+            else:
+                shared = self._merge(shared, shared_relations)
+            if not _contests(shared.try_out(), Verdict.HOLDS):
                 return None
-        else:  # nothing orders the files, so no trial can confirm the verdict
-            groups = [logs for logs in groups if not _shows_replicas(self._try_one_process(reading, [logs]), result)]
         return ask_for_words({name_by_first_word(logs[0].path) for logs in groups}) if groups else None
 
     def _may_have_one_writer(self, logs: Sequence[Log], periods: Mapping[int, Period]) -> bool:
@@ -207,10 +210,22 @@ class FileReadings:
         first_to_end = min(others, key=lambda period: period[1])
         return _follow_each_other([first_to_end, last_to_start], logs)
 
-    def _try_one_process(self, reading: _Reading, groups: Sequence[Sequence[Log]]) -> AuditOutcome:
-        """Return the outcome if each group of similar files is one process."""
+    def _are_replicas(self, logs: Sequence[Log], apart: AuditOutcome) -> bool:
+        """Return whether sends address these files by name, or one of them gets all messages that the others get."""
+        as_one = self._share_processes([logs]).try_out()
+        numbers = {log.number for log in logs}
+        receipts = [stats.messages - stats.sends for stats in self._survey.stats if stats.log.number in numbers]
+        copies = apart.deliveries - as_one.deliveries
+        return "not-addressed" in as_one.doubts or 0 < copies == sum(receipts) - max(receipts)
+
+    def _share_processes(self, groups: Sequence[Sequence[Log]]) -> _Reading:
+        """Return the reading in which each group of similar files is one process."""
         words = {log.number: name_by_first_word(log.path) for logs in groups for log in logs}
-        return self._rename(reading, words).try_out()
+        return self._rename(self._unordered._replace(joined=self._main.joined), words)
+
+    def _relate(self, events: Events) -> FileRelations:
+        names_senders = all(log.form.layout.sampled_fields("sender") for log in self._survey.logs)
+        return FileRelations.of(events.relate(Query(self._runs, names_senders)))
 
     def _rename(self, reading: _Reading, processes: Mapping[int, str]) -> _Reading:
         """Return the reading in which the logs with these numbers belong to other processes."""
@@ -413,12 +428,6 @@ def _contests(other: AuditOutcome, verdict: Verdict) -> bool:
     """Return whether another naming of the processes gives another verdict, and not merely because it misfits."""
     is_misfit = other.verdict == Verdict.INCOMPLETE and not MISFITS.isdisjoint(other.doubts)
     return other.verdict != verdict and not is_misfit
-
-
-def _shows_replicas(as_one: AuditOutcome, apart: AuditOutcome) -> bool:
-    """Return whether files that were tried `as_one` process get the same messages, or are addressed by their names."""
-    has_copies = as_one.deliveries < apart.deliveries
-    return "not-addressed" in as_one.doubts or (has_copies and as_one.verdict != Verdict.VIOLATED)
 
 
 def _is_table(group: _Group) -> bool:

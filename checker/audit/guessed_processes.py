@@ -24,7 +24,7 @@ MISFITS = frozenset({"cycle", "delivered-twice", "not-addressed", "one-process",
 def _group_by_execution(survey: LogSurvey) -> list[list[Log]]:
     """Return the files of each execution in which precede has guessed a process from a path."""
     executions: dict[str, list[Log]] = defaultdict(list)
-    if not survey.options.naming and any(log.path_names for log in survey.logs):
+    if any(log.path_names for log in survey.logs):
         for stats in survey.stats:
             for name in stats.executions if stats.messages else ():
                 executions[survey.joined.get(name, name)].append(stats.log)
@@ -33,6 +33,8 @@ def _group_by_execution(survey: LogSurvey) -> list[list[Log]]:
 
 def list_similar_files(survey: LogSurvey) -> list[list[Log]]:
     """Return the sets of files that count as several processes, but not as all, and whose names begin with one word."""
+    if survey.options.naming:
+        return []
     similar: list[list[Log]] = []
     for logs in _group_by_execution(survey):
         by_word = defaultdict(list)
@@ -65,8 +67,6 @@ def find_shared_names(survey: LogSurvey) -> dict[int, str]:
 
 def list_merged_files(survey: LogSurvey) -> list[Log]:
     """Return the files that count as one process, although their paths differ in more than a rotation."""
-    if survey.options.naming:
-        return []
     processes: dict[str | None, list[Log]] = defaultdict(list)
     for log in survey.logs:
         if log.path_names:

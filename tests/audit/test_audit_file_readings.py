@@ -403,8 +403,10 @@ def save_timed_events(folder, files):
         {"shop.log": "+x +y", "mail-1.log": "y", "mail-2.log": "x", "node-1.log": "x y", "node-2.log": "x y"},
         {"shop.log": "+w +x +y", "mail-1.log": "w y", "mail-2.log": "w x"},
         {"shop.log": "+x@0 +y@1 +z@3", "mail-1.log": "y@2", "mail-2.log": "x@2 z@5"},
+        {"shop.log": "+x@0 +y@1 +z@3", "mail_old.log": "y@2", "mail.log": "x@2 z@5"},
+        {"shop.log": "+w +x +y", "mail_old.log": "w y", "mail.log": "w x"},
     ],
-    ids=["a reply", "beside replicas", "a redelivery", "in one second"],
+    ids=["a reply", "beside replicas", "a redelivery", "in one second", "a tie", "a hidden redelivery"],
 )
 def test_a_fault_between_similar_files_does_not_hold(tmp_path, files):
     _, shared = precede.audit(save_timed_events(tmp_path, files)).json["readings"]
@@ -416,6 +418,14 @@ def test_a_stated_word_leaves_other_similar_files_apart(tmp_path):
     save_timed_events(tmp_path, files | {"worker-1.log": "y@4 z@5", "worker-2.log": "w@7 x@8"})
     assert codes(tmp_path) == [3, 0, 12]
     assert codes(tmp_path, field="process=(word mail)", together="all") == [0]
+
+
+def test_a_stated_word_is_checked_and_so_is_the_guess_for_the_other_files(tmp_path):
+    files = {"shop.log": "+w@0 +x@1 +y@2 +z@3", "mail-1.log": "w@1 x@4", "mail-2.log": "y@5 z@8"}
+    save_timed_events(tmp_path, files | {"node.1.log": "y@4 z@5", "node.2.log": "w@7 x@8"})
+    assert codes(tmp_path, field="process=(word mail)", together="all")[0] == 3
+    with pytest.raises(UsageError, match="the word mial; their first words are mail, node, shop"):
+        precede.audit(tmp_path, field="process=(word mial)")
 
 
 def test_an_index_after_another_suffix_than_log_may_name_a_process(tmp_path):

@@ -13,6 +13,8 @@ from itertools import takewhile
 from pathlib import Path, PurePath
 
 from precede.checker.spark.remote_files import LogPath, to_pure_path
+from precede.checker.support.errors import UsageError
+from ..tables import list_some
 from .encodings import COMPRESSION_SUFFIXES
 
 DATE_IN_NAME = re.compile(r"[-._]20\d\d[-_]?[01]\d[-_]?[0-3]\d(?:[-_T]?\d+)*")
@@ -30,14 +32,23 @@ class ProcessNames:
         self._endings = Counter(ending for path in paths.values() for ending in _list_endings(path))
         levels = zip(*(path.parts[:-1] for path in paths.values()), strict=False)
         shared = len(list(takewhile(lambda names: len(set(names)) == 1, levels)))
-        self.path_names = {
+        self._path_names = {
             file: (_strip_name(path.name), *reversed(path.parts[shared:-1])) for file, path in paths.items()
         }
-        self._depth = max(map(len, self.path_names.values()))
+        self._depth = max(map(len, self._path_names.values()))
+        if self._kind == "word":
+            _require_words(self._arguments, files)
+
+    def list_candidates(self, file: LogPath) -> tuple[str, ...]:
+        """Return the path names of a file whose process is a guess; none if the user has stated it."""
+        return () if self._kind == "path" or self._has_stated_word(file) else self._path_names[file]
+
+    def _has_stated_word(self, file: LogPath) -> bool:
+        return self._kind == "word" and name_by_first_word(file) in self._arguments
 
     def name(self, file: LogPath, table: str | None) -> str:
         """Return the process of a file. `table` is the folder of its table, if it is a part file."""
-        names = self.path_names[file]
+        names = self._path_names[file]
         if self._kind == "path" and self._arguments:
             number = int(self._arguments[0])
             if number > self._depth:  # it is a folder that all files share
@@ -45,7 +56,7 @@ class ProcessNames:
             return names[:number][-1]
         if table:
             return table
-        if self._kind == "word" and name_by_first_word(file) in self._arguments:
+        if self._has_stated_word(file):
             return name_by_first_word(file)
         return name_by_whole_path(file, names) if self._kind == "path" else self._guess(to_pure_path(file))
 
@@ -69,6 +80,14 @@ def name_by_first_word(file: LogPath) -> str:
     name = _strip_name(file.name)
     word = re.search(r"[^\W\d_]+", name) or re.search(r"\w+", name)
     return word[0] if word else "_"
+
+
+def _require_words(words: Sequence[str], files: Sequence[LogPath]) -> None:
+    """Raise UsageError unless each word is the first of some file's name."""
+    known = sorted({*map(name_by_first_word, files)})
+    for word in words:
+        if word not in known:
+            raise UsageError(f"no file's name begins with the word {word}; their first words are {list_some(known, 5)}")
 
 
 def _strip_name(name: str) -> str:

@@ -82,7 +82,7 @@ class Log:
     is_placed: bool = False
     """Whether the user has named it, and not in the alphabetical order of a shell's pattern."""
     path_names: tuple[str, ...] = ()
-    """If its path names its process: the names that might do so (see `process_names`)."""
+    """If its process is a guess from its path: the names that might do so (see `process_names`)."""
 
     @property
     def place(self) -> LogPath | StoragePath:
@@ -178,7 +178,7 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
             path_names: tuple[str, ...] = ()
             if has_no_host or ((has_several or reading.naming) and form.layout.missing == ["process"]):
                 process = detection.escape_name(processes.name(path, table))
-                path_names = () if table else processes.path_names[path]
+                path_names = () if table else processes.list_candidates(path)
                 form = replace(form, layout=replace(form.layout, process=process))
             is_hidden = file.is_inside and path.name.startswith((".", "_"))
             if is_hidden and form.format != SPANS and len(form.layout.missing) > 1:
