@@ -62,11 +62,12 @@ def find_outdated(modules: Mapping[str, ModuleType], replaced: Iterable[ModuleTy
 
 def is_doubtful(record: Record) -> bool:
     """Return whether a file may have been edited between the import of a module and the making of its record."""
-    if record.is_source_certain or record.find_edit():
+    if record.is_source_certain:
         return False
     files = record.data if record.has_fresh_bytecode else (record.file, *record.data)  # its import wrote that
     stats = (file.stat() for file in files if file.exists())
-    return any(max(stat.st_ctime, stat.st_mtime) > _find_start_time() + CLOCK_TICK for stat in stats)
+    is_recent = any(max(stat.st_ctime, stat.st_mtime) > _find_start_time() + CLOCK_TICK for stat in stats)
+    return is_recent and not record.find_edit()
 
 
 @cache

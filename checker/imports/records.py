@@ -21,6 +21,7 @@ from . import syntax
 from .fingerprints import Fingerprints, take_fingerprints
 
 PRECEDE_FOLDERS = [Path(__file__).resolve().parents[2] / name for name in ("checker", "models", "proofs")]
+STANDARD_LIBRARY = os.path.dirname(linecache.__file__)
 MAX_COMPARED_BYTES = 2**24
 """A larger data file is compared by the time of its last change."""
 READS_NO_FILE = re.compile(
@@ -179,7 +180,7 @@ def get_place(module: ModuleType) -> str:
 
 def is_user_place(name: str, place: str) -> bool:
     """Return whether the module `name` in this file or folder is the user's, and is written in Python."""
-    if not place or place.startswith(os.path.dirname(linecache.__file__)) or re.search("(site|dist)-packages", place):
+    if not place or place.startswith(STANDARD_LIBRARY) or "site-packages" in place or "dist-packages" in place:
         return False
     top = Path(place.removesuffix("__init__.py")).absolute()
     for _ in range(name.count(".")):
