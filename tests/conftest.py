@@ -24,7 +24,7 @@ import pytest
 pytest.register_assert_rewrite("tests.common")  # before its first import, so that its assertions show their values
 
 from precede.checker.core.bounds import Bounds  # noqa: E402
-from tests.common.support import java, platforms, released, sampling, shared_spark, tiers  # noqa: E402
+from tests.common.support import java, module_isolation, platforms, released, sampling, shared_spark, tiers  # noqa: E402
 from tests.common.support.browser import start_browser, unavailable_reason  # noqa: E402
 
 if TYPE_CHECKING:
@@ -65,6 +65,7 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
     pluginmanager.register(sampling)
     pluginmanager.register(platforms)
     pluginmanager.register(java)
+    pluginmanager.register(module_isolation)
     parser.addoption("--validate-json", action="store_true", help="validate every JSON document that a test builds")
     parser.addoption("--shard", metavar="K/N", help="run only the K-th of N parts of the selected tests")
 
