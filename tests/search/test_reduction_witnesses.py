@@ -144,6 +144,21 @@ class AwaitsIdleReply(Plain):
         return super().receive(state, packet) if state or packet.to == 2 else None
 
 
+class RepliesWithItsState(Plain):
+    """Process 2 answers a signal with its state. Only the answer after its first delivery breaks process 3."""
+
+    def transmit(self, copy):
+        return [copy, Signal(1, 2, None)] if copy.to == 2 else [copy]
+
+    def signal(self, state, signal):
+        if signal.to == 2:
+            return Step(state, (Signal(2, 3, state),))
+        return Step(BROKEN if signal.control else state)
+
+    def receive(self, state, packet):
+        return super().receive(state, packet)._replace(state=1)
+
+
 class BreaksOnLateSignal(RefusesSignal):
     def internal(self, state):
         return Step(state + 1) if state in (1, 2) else None
@@ -236,6 +251,7 @@ WITNESSES = {
     "an idle receipt has no alternative": (MayBreakOnSignal, "Integrity", within()),
     "an idle receipt violates nothing": (TransmitsTwice, "Integrity", within()),
     "a stable receipt is idle in all later states": (BreaksOnLateSignal, "Integrity", within()),
+    "a stable receipt has the same reply in all later states": (RepliesWithItsState, "Integrity", within(3)),
     "no crash can prevent an idle reply": (AwaitsIdleReply, "Agreement", within(3, crashes=1)),
     "a packet is dead only without a restart": (RecoversBrokenAfterSignal, "Integrity", within(**RESTART)),
     "a packet is duplicated on receipt": (Direct, "Integrity", within(duplicates=1)),
