@@ -46,7 +46,9 @@ def find_stale_argument(formulas: CheckedFormulas) -> Node | None:
 def _find_among(formulas: CheckedFormulas, nodes: list[Node], cached_level: Level) -> Node | None:
     """Search the nodes of a predicate or action, in which TLC caches the arguments up to this TLA+ level."""
     arguments = {node: _list_lazy_arguments(formulas, node) for node in nodes}
-    cached = {node: [one for one in arguments[node] if one.level <= cached_level] for node in nodes}
+    cached: dict[Node, list[Node]] = {}
+    for node in nodes:
+        cached[node] = [argument for argument in arguments[node] if argument.level <= cached_level]
     choosing = _find_choosing(formulas, nodes)
     # The outer call of a suspect pair has an argument that is not cached, since it shows its variable.
     outer_calls = [node for node in nodes if node in choosing and cached[node] != arguments[node]]

@@ -139,7 +139,9 @@ def _probe_steps(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, lo
             needed = None if _sends_to_any(unordered, numbering, probe.number) else _list_needed(probe, answer)
             tried = [member for member in sole[probe.number] if member in probe.candidates]
             # A queue's only member is thrown away unread (cleared) if the step is possible without it.
-            cleared = () if needed is None else tuple(member for member in tried if member not in needed)
+            cleared: tuple[Member, ...] = ()
+            if needed is not None:
+                cleared = tuple(member for member in tried if member not in needed)
             # Ways that differ only in their arguments count as one action.
             names = tuple(dict.fromkeys(_list_names(path) for path in paths if path))
             arguments = tuple(_list_common_arguments(paths, action.definitions)) if paths else ()
@@ -375,7 +377,10 @@ def _list_common_arguments(
             pairs += zip(parameters, call.arguments, strict=False)
         arguments_by_path.append(pairs)
     first, *others = arguments_by_path
-    return [pair for pair in dict.fromkeys(first) if all(pair in other for other in others)]
+    common = list(dict.fromkeys(first))
+    for other in others:
+        common = [pair for pair in common if pair in other]
+    return common
 
 
 def _name_step(

@@ -128,9 +128,10 @@ class Workspace:
         self.jars += [jar.resolve() for place in self.folders[1:] for jar in sorted(place.glob("*.jar"))]
         self.modules = {self.root: _read_module(file)}
         absent = self._read_imports()
-        self.missing_proof_libraries = [
-            name for name in PROOF_LIBRARIES if name in absent and not any(_has_module(jar, name) for jar in self.jars)
-        ]
+        self.missing_proof_libraries: list[str] = []
+        for name in PROOF_LIBRARIES:
+            if name in absent and not any(_has_module(jar, name) for jar in self.jars):
+                self.missing_proof_libraries.append(name)
 
     def _read_imports(self) -> set[str]:
         """Read all that the root imports, directly or not. Return the names without a file, such as Naturals."""

@@ -99,7 +99,11 @@ def _has_right_depth(formulas: CheckedFormulas, marks: Marks, failure: Failure, 
         return False
     conjuncts = marks.reports.list_operands(bodies[0], CONJUNCTIONS)
     false_roles = {finding.role for finding in findings if finding.depth == 0}
-    false_conjuncts = [one for n, one in enumerate(conjuncts, 1) if f"conjunct {n} of {len(conjuncts)}" in false_roles]
+    false_conjuncts = [
+        conjunct
+        for number, conjunct in enumerate(conjuncts, 1)
+        if f"conjunct {number} of {len(conjuncts)}" in false_roles
+    ]
     return bool(false_conjuncts) and "diameter" not in list_statistics(formulas, false_conjuncts)
 
 
