@@ -31,6 +31,7 @@ from .execution_audit import AuditOptions, AuditOutcome
 from .file_relations import FileRelations, Query, follow_lines
 from .guessed_processes import (
     MISFITS,
+    describe_guess,
     find_shared_names,
     list_merged_files,
     list_similar_files,
@@ -123,6 +124,8 @@ class FileReadings:
         self._groups: list[_Group] = []  # those that may each be one log
         self._runs = _number_runs(survey)
         has_runs, merges = any(self._runs.values()), options.rules.merges
+        if note := describe_guess(survey):
+            survey.options.notes.append(note)
         self._similar_files = list_similar_files(survey)
         needs_relations = has_runs or merges or self._is_sorted_on_a_guess or bool(self._similar_files)
         needs_relations |= options.rules.order != "time" and _may_share_a_process(survey)
@@ -249,11 +252,17 @@ class FileReadings:
                 is_contradicted |= is_unchecked and not _follow_each_other(in_order, logs)
             elif self._are_topics(periods):
                 return Choice(UNORDERED_TOPICS, {})
-            elif not is_stated and (differ_in_words(logs) if self._order else len({*map(name_series, logs)}) > 1):
+            elif not is_stated and not self._are_ordered_by_names(logs):
                 return ask_for_order(all_logs)
         if is_contradicted and self._try_merging(relations).verdict != verdict:
             return ask_names_or_dates(all_logs)
         return None
+
+    def _are_ordered_by_names(self, logs: Sequence[Log]) -> bool:
+        """Return whether the names differ only in the marks of rotation, or with --order lines in any numbers."""
+        if self._order:
+            return not differ_in_words(logs)
+        return len({name_series(log) for log in logs}) == 1
 
     def _list_split_processes(self, relations: FileRelations) -> list[dict[int, Period]]:
         """Return the period of each file, in their order, for each process that has several files in one run."""

@@ -41,12 +41,23 @@ def list_similar_files(survey: LogSurvey) -> list[list[Log]]:
         for log in logs:
             if log.path_names:
                 by_word[name_by_first_word(log.path)].append(log)
-        similar += (
-            group
-            for group in by_word.values()
-            if len(group) < len(logs) and len({log.form.layout.process for log in group}) > 1
-        )
+        for group in by_word.values():
+            processes = {log.form.layout.process for log in group}
+            if len(processes) > 1 and len(group) < len(logs):
+                similar.append(group)
     return similar
+
+
+def describe_guess(survey: LogSurvey) -> str | None:
+    """Return a note if files with the same first word count as different processes. No trial can confirm that."""
+    first_logs: dict[str, Log] = {}
+    for log in survey.logs:
+        if log.path_names:
+            first = first_logs.setdefault(name_by_first_word(log.path), log)
+            one, other = first.form.layout.process, log.form.layout.process
+            if one != other:
+                return f"no field names the process, so the paths do: `{one}` and `{other}` are taken to be two"
+    return None
 
 
 def find_shared_names(survey: LogSurvey) -> dict[int, str]:

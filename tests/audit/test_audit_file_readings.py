@@ -428,6 +428,12 @@ def test_a_stated_word_is_checked_and_so_is_the_guess_for_the_other_files(tmp_pa
         precede.audit(tmp_path, field="process=(word mial)")
 
 
+def test_the_report_says_that_similar_files_are_taken_to_be_two_processes(tmp_path):
+    save_timed_events(tmp_path, {"mail-1.log": "+x@0 +y@1", "mail-2.log": "x@2 y@3"})
+    assert "`mail-1` and `mail-2` are taken to be two" in str(precede.audit(tmp_path))
+    assert "taken to be two" not in str(precede.audit(tmp_path, field="process=(path)"))
+
+
 def test_an_index_after_another_suffix_than_log_may_name_a_process(tmp_path):
     files = {"shop.log": "+w@0 +x@1 +y@2 +z@3", "worker.out.1": "w@5 y@7", "worker.out.2": "x@4 z@6"}
     assert codes(save_timed_events(tmp_path, files), field="process=(path)") == [0]
