@@ -107,9 +107,14 @@ def test_a_tab_shows_a_file_of_the_repository_in_colour_and_fits_a_phone(browser
     assert tla.is_displayed() and not python.is_displayed()
     assert texts(browser, ".tabbed-block code")[1] == (ROOT / "tla/one_page/KS.tla").read_text("utf-8")
     assert "EXTENDS" in texts(browser, ".tabbed-block .k")
-    assert "--property Minimality" in texts(browser, "code.flag")
     with phone_screen(browser):
         assert not overflows(browser, "html")
+
+
+def test_a_short_flag_in_a_sentence_is_not_broken_across_lines(browser, site):
+    browser.get(site)
+    flags = [code for code in find(browser, "p > code") if re.fullmatch(r"--[a-z-]{2,20}", code.text)]
+    assert {flag.value_of_css_property("white-space") for flag in flags} == {"nowrap"}
 
 
 def test_axe_finds_no_barrier_on_a_dark_page_with_tabs_of_code(browser, site):
