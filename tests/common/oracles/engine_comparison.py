@@ -181,11 +181,19 @@ class Comparison:
                 check()
                 self.tally[name] += 1
             except Exception as error:
-                if isinstance(error, UsageError) and ("symmetry" in name or "histories" in name):
+                if isinstance(error, UsageError) and self.may_refuse(name, error):
                     self.tally[f"{name}: refused"] += 1
                 else:
                     frame = traceback.extract_tb(error.__traceback__)[-1]
                     yield f"{name}: {error!r} ({Path(frame.filename).name}:{frame.lineno})"
+
+    def may_refuse(self, name: str, error: UsageError) -> bool:
+        """Return whether the engine `name` may refuse this problem with `error`."""
+        if "whose own copy waits" not in str(error):
+            return "symmetry" in name or "histories" in name
+        packets = (packet for state in self.found.states for packet in self.list_sendable_packets(state))
+        needs_order = self.explorer.model.semantic and bool(self.explorer.initial.orders)
+        return needs_order and self.bounds.self_addressed == "at-send" and any(p.to == p.sender for p in packets)
 
     def _expect(self, name: str) -> Expected:
         """Return the reference's verdict and shortest counterexample length for a built-in or user property."""
@@ -197,10 +205,14 @@ class Comparison:
         return Expected("violated" if length is not None else "not violated", length, None)
 
     def sends_unusual(self, state: ReferenceState) -> bool:
-        """Return whether an enabled send has an unusual packet; those of a rendezvous are in no state."""
+        """Return whether an enabled send has an unusual packet."""
+        return not all(packet_is_usual(self.explorer.model, packet) for packet in self.list_sendable_packets(state))
+
+    def list_sendable_packets(self, state: ReferenceState) -> list[Any]:
+        """Return the packets of all enabled sends; those of a rendezvous are in no state."""
         sends = (action[1:] for action, _ in self.found.edges[state] if action[0] == "send")
         effects = (self.explorer.send(p, state.locals[p - 1], dests)[number] for p, dests, number in sends)
-        return not all(packet_is_usual(self.explorer.model, t.packet) for effect in effects for t in effect.transits)
+        return [transit.packet for effect in effects for transit in effect.transits]
 
     def satisfies(self, name: str, state: ReferenceState) -> bool:
         """Return whether a global state satisfies the user property `name`, one of the `usual` functions."""

@@ -28,7 +28,7 @@ from tests.common.fixtures.problem_strategies import (
     problems,
     resending_problems,
 )
-from tests.common.fixtures.random_models import TRAITS, Direct, Resending
+from tests.common.fixtures.random_models import TRAITS, Direct, Resending, Semantic
 from tests.common.fixtures.random_problems import Problem, draw_problem
 from tests.common.oracles.engine_comparison import (
     Comparison,
@@ -101,6 +101,17 @@ def test_these_seeds_cover_all_channels_faults_and_kinds_of_model() -> None:
 def test_all_engines_agree_with_the_reference_on_faults_and_exceptions(compare: Any, problem: Problem) -> None:
     tally: Counter[str] = Counter()
     assert compare(problem, tally) == [] and tally["models"] == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("self_addressed", "outcome"), [("at-send", "bfs: refused"), ("network", "bfs")])
+def test_the_total_order_of_a_semantic_model_whose_own_copy_waits_needs_the_network(
+    self_addressed: str, outcome: str
+) -> None:
+    bounds = Bounds(2, 2, 1, "multicast", self_addressed=self_addressed)
+    tally: Counter[str] = Counter()
+    assert compare_engines(Problem(Semantic(2581, ("refuse receive",)), bounds, None, True), tally) == []
+    assert tally[outcome] == 1
 
 
 @pytest.mark.fuzz
