@@ -21,7 +21,7 @@ from precede.checker import programs
 from precede.checker.api.model_check import PROVE_HINT
 from precede.checker.cli import run
 from precede.checker.core.problem_options import build_problem
-from precede.checker.search import estimate, speed_meter
+from precede.checker.search import early_sampling, estimate, speed_meter
 from precede.checker.search.estimate import (
     COSTS,
     IRREGULAR_GROWTH,
@@ -190,6 +190,9 @@ def test_the_estimate_is_on_standard_error_and_changes_no_result(arguments, at_o
         out, err = capsys.readouterr()
         return json.loads(out) | {"seconds": 0, "peak_memory_bytes": 0}, err
 
+    # On a slow machine the check would also print the violations that it has found so far, and why it is slow.
+    monkeypatch.setattr(early_sampling, "QUIET_SECONDS", float("inf"))
+    monkeypatch.setattr("precede.checker.api.model_check.SLOW_SECONDS", float("inf"))
     result, said = checked()
     assert said.startswith("precede: estimate: about ")
     monkeypatch.setattr(estimate, "FIRST_DELAY", float("inf"))
