@@ -65,6 +65,16 @@ def test_named_code_has_an_overridden_method_only_if_super_leads_to_it(tmp_path:
     assert {value for value in found.values if type(value) is int} == {7, 500}
 
 
+def test_named_code_stops_at_pytest_which_rewrites_the_assertions_of_a_test_file() -> None:
+    def step(number):
+        assert number < 1000
+
+    assert "@pytest_ar" in step.__code__.co_names
+    found = NamedCode([step])
+    assert found.functions == [step]
+    assert {value for value in found.values if type(value) is int} == {1000}
+
+
 STATE = """
 from dataclasses import InitVar, dataclass, field
 @dataclass

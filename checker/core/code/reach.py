@@ -173,7 +173,8 @@ class NamedCode(Walk):
 
     def enters(self, module: str) -> bool:
         """Return whether the functions and objects of a module are searched."""
-        return may_be_model_module(module)
+        # In a test file, pytest turns each `assert` into calls of its own code, which leads to every test of the run.
+        return may_be_model_module(module) and get_package(module) not in ("pytest", "_pytest")
 
     def visit(self, path: str, value: Any) -> Iterable[Link]:
         """Return what a container holds, or what a function or an object of the model refers to."""
@@ -236,8 +237,10 @@ class NamedCode(Walk):
                     yield from look_up_each(names, bases[index + 1 :])
 
 
-def look_up_each(names: Iterable[str], owners: Iterable[Any]) -> Iterator[Any]:
+def look_up_each(names: set[str], owners: Iterable[Any]) -> Iterator[Any]:
     """Yield for each name the attribute of the first owner that has it."""
     namespaces = [getattr(owner, "__dict__", {}) for owner in owners]
-    for name in sorted(names):
-        yield from [namespace[name] for namespace in namespaces if name in namespace][:1]
+    # A large library has thousands of names, and each owner only a few of them.
+    present = {name for namespace in namespaces for name in names.intersection(namespace)}
+    for name in sorted(present):
+        yield next(namespace[name] for namespace in namespaces if name in namespace)
