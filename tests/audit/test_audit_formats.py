@@ -305,6 +305,13 @@ def test_a_field_name_with_invalid_unicode_affects_only_its_line(tmp_path):
     assert audit_text(tmp_path, TRIANGLE + '{"process": "a", "kind": "send", "\\ud800id": 1}').problems == 1
 
 
+def test_invalid_unicode_in_the_text_of_an_event_with_a_clock_is_part_of_the_id(tmp_path):
+    log = '{"msg":"send ID"}\nalice {"alice":1}\n{"msg":"deliver ID"}\nbob {"alice":1, "bob":1}\n'
+    for message in ("m1", "\\ud800m1"):
+        result = audit_text(tmp_path, log.replace("ID", message))
+        assert (result.exit_code, result.documents[0]["messages"]) == (0, 1)
+
+
 def test_a_huge_first_line_does_not_affect_the_other_lines(tmp_path):
     assert audit_text(tmp_path, "x" * 4_000_000 + "\n" + TRIANGLE).exit_code == 12
 

@@ -25,6 +25,7 @@ from ..arrays import index_in_run, starts_run
 from ..execution import Array, Execution, dictionary_encode
 from ..readers.clock_columns import parse_clocks
 from ..readers.clock_parser import MAX_ENTRIES
+from ..readers.conversions import to_arrow_array
 from ..readers.fields import parse_process_list
 from ..readers.sentences import parse_sentence_line
 from ..readers.vocabulary import Vocabulary
@@ -203,7 +204,9 @@ def parse_texts(table: pa.Table, words: Vocabulary, receiving: Array, processes:
         columns["message"].append(record["message"] if kind else None)
         columns["destinations"].append(names if set(names or ()) <= processes else None)
     for name, values in columns.items():
-        table = replace_column(table, name, pa.array(values, table[name].type).take(index))
+        # A text may be JSON, whose escapes can spell an id that is no valid Unicode.
+        column = to_arrow_array(values, name) if name == "message" else pa.array(values, table[name].type)
+        table = replace_column(table, name, column.take(index))
     return table
 
 
