@@ -87,7 +87,8 @@ def test_importing_the_runtime_loads_no_other_library():
     if sys.version_info >= (3, 15):
         packages.discard("_missing_stdlib_info")  # Python generates it, and does not list it
     assert {name for name in packages if "cython" not in name} == {"precede", "msgpack"}
-    assert {name.split(".")[2] for name in loaded if name.startswith("precede.checker.")} == {"runtime", "support"}
+    parts = {name.split(".")[2] for name in loaded if name.startswith("precede.checker.")}
+    assert parts == {"imports", "runtime", "support"}
 
 
 def test_every_dependency_can_be_named_when_it_is_missing():
