@@ -160,8 +160,9 @@ def test_an_exported_program_runs_without_a_warning():
 )
 def test_a_result_keeps_its_fields_and_values(file, command):
     old, new = json.loads(Path(file).read_text()), run_once_for_json(*command.split())
-    if file == "theorem.json":  # the calls in which the formulas are compared with Python vary by release
-        old |= {"calls": 1750, "values": 7059}
+    if file == "theorem.json":  # the calls in which the formulas are compared with the code vary by release and Python
+        assert new["calls"] > 1000 and new["values"] > new["calls"]
+        old |= {"calls": new["calls"], "values": new["values"]}
     assert find_changed_fields(old, new) <= FREE_FIELDS
 
 

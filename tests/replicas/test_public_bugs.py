@@ -27,16 +27,17 @@ pytestmark = pytest.mark.external
 def download(package, folder):
     """Install a release of PyPI ("name==version") or of npm in the folder, and return that."""
     if "==" in package:
-        if (sys.version_info >= (3, 13) and "==0.8." in package) or (
-            sys.version_info >= (3, 14) and re.search(r"==0\.1[02]\.", package)
-        ):
-            pytest.skip(f"{package} has no wheel for this Python")
-        command = [sys.executable, "-m", "pip", "install", "--quiet", "--no-compile", "--target", folder, package]
+        options = ["--quiet", "--no-compile", "--only-binary", package.partition("==")[0], "--target", folder]
+        command = [sys.executable, "-m", "pip", "install", *options, package]
     elif shutil.which("npm"):
         command = ["npm", "install", "--prefix", folder, "--ignore-scripts", "--no-audit", "--silent", package]
     else:
         pytest.skip("npm is not installed")
-    subprocess.run(command, check=True)
+    done = subprocess.run(command, stderr=subprocess.PIPE, text=True)
+    # Each of these releases has a wheel for Python 3.11, so there a failure has another cause.
+    if sys.version_info >= (3, 12) and f"No matching distribution found for {package}" in done.stderr:
+        pytest.skip(f"{package} has no wheel for this Python")
+    assert done.returncode == 0, done.stderr
     return folder
 
 
