@@ -161,8 +161,7 @@ def test_an_exported_program_runs_without_a_warning():
 def test_a_result_keeps_its_fields_and_values(file, command):
     old, new = json.loads(Path(file).read_text()), run_once_for_json(*command.split())
     if file == "theorem.json":  # the calls in which the formulas are compared with the code vary by release and Python
-        assert new["calls"] > 1000 and new["values"] > new["calls"]
-        old |= {"calls": new["calls"], "values": new["values"]}
+        old |= {"calls": 1735, "values": 7037} if sys.version_info >= (3, 15) else {"calls": 1750, "values": 7059}
     assert find_changed_fields(old, new) <= FREE_FIELDS
 
 
