@@ -8,7 +8,8 @@ there with the real threshold. The second half shows that the counterexample is 
 `options` are always those of `build_problem`.
 """
 
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import cache
@@ -140,20 +141,35 @@ def find_needed_queries(wrong, correct, name, **options) -> Iterator[terms.Term]
         yield negate_condition(theory, condition, outcome.invariant)
 
 
+class _Attempt(NamedTuple):
+    conjuncts: Sequence
+    limit: int
+    follows: bool | None
+
+
 @contextmanager
 def record_unproved_queries() -> Iterator[list[terms.Term]]:
-    """Fill a list, at the end of the block, with the negated conditions whose last attempt by Z3 has failed."""
-    queries, last_attempts, solve = [], {}, ConditionSolver.solve
+    """Fill a list, at the end of the block, with the negated conditions whose last attempt by Z3 has failed.
+
+    Each comes with the conjuncts of that attempt, and with those of the failed attempt that had the highest limit. A
+    later round of the search may give up after a first try with few conjuncts, which is false at any threshold.
+    """
+    queries, attempts, solve = [], defaultdict(list), ConditionSolver.solve
 
     def record(solver, condition, conjuncts, seed, limit):
         result = solve(solver, condition, conjuncts, seed, limit)
         if limit >= RESOURCE_LIMITS[0]:  # lower limits only serve to take shortcuts and to shrink a proof
-            last_attempts[solver.theory, condition] = conjuncts, result.follows
+            attempts[solver.theory, condition].append(_Attempt(conjuncts, limit, result.follows))
         return result
 
     with patch.object(ConditionSolver, "solve", record):
         yield queries
-    queries += [negate_condition(*key, used) for key, (used, follows) in last_attempts.items() if not follows]
+    for key, (*earlier, last) in attempts.items():
+        if not last.follows:
+            queries.append(negate_condition(*key, last.conjuncts))
+            longer = [attempt for attempt in earlier if not attempt.follows and attempt.limit > last.limit]
+            if longer:
+                queries.append(negate_condition(*key, max(longer, key=lambda attempt: attempt.limit).conjuncts))
 
 
 def has_late_counterexample(query: terms.Term, largest: int = 3, processes: int = 3) -> bool:
