@@ -117,6 +117,12 @@ def test_a_send_that_the_scenario_rules_out_is_not_made(engine: str, tmp_path: P
 
 
 @pytest.mark.every_change
+def test_a_random_run_makes_no_send_that_the_scenario_rules_out(tmp_path: Path) -> None:
+    (scenario := tmp_path / "answer.txt").write_text("processes 3\na: 1 -> 2\nb: 1 -> 3\nc: 2 -> 3 after a\n")
+    assert check(f"{EDGES}:Answers", scenario=scenario, **SEARCHES["random"]).verdict == "incomplete"
+
+
+@pytest.mark.every_change
 def test_a_packet_that_its_queue_holds_back_can_still_wait_needlessly() -> None:
     for engine in ("states", "histories"):
         result = check(f"{EDGES}:Announced", processes=2, sends=1, property="NoNeedlessDelay", engine=engine)

@@ -98,7 +98,7 @@ class Run(System):
         p, dests = event.process, event.dests
         message = self._next_message(p, dests)
         description = _describe_step(event, message)
-        if reason := self._why_not_send(p, dests):
+        if reason := self.why_not_send(p, dests):
             raise _impossible(description, reason)
         # If the model does not send at all, `_choose_step` below says so, under any channel.
         if self.bounds.channel == "rendezvous" and self.ways_to_send(p, dests):

@@ -198,7 +198,7 @@ class System:
         events: list[Event] = []
         for process in self.processes:
             for dests in self.candidate_dests(process):
-                if not self._why_not_send(process, dests):
+                if not self.why_not_send(process, dests):
                     events += [SendEvent(process, dests, number) for number in self.send_alternatives(process, dests)]
         return tuple(events)
 
@@ -318,7 +318,8 @@ class System:
         scripted = self.scenario.find(process, self.locals[process].sent + 1)
         return () if scripted is None else (scripted.dests,)
 
-    def _why_not_send(self, process: int, dests: frozenset[int]) -> str | None:
+    def why_not_send(self, process: int, dests: frozenset[int]) -> str | None:
+        """Return why the bounds or the scenario forbid this send now, or None. This does not call the model."""
         local = self.locals[process]
         if local.down:
             return f"process {process} is down"

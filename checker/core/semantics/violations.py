@@ -66,7 +66,7 @@ def refused_sends(run: Run) -> list[RefusedSend]:
     """Return the sends that bounds and scenario allow, but that are not enabled."""
     enabled = {(event.process, event.dests) for event in run.enabled_sends() if isinstance(event, SendEvent)}
     sends = ((p, dests) for p in run.processes for dests in run.candidate_dests(p))
-    refused = (send for send in sends if send not in enabled and not run._why_not_send(*send))
+    refused = (send for send in sends if send not in enabled and not run.why_not_send(*send))
     return [RefusedSend(p, dests, run.locals[p].sent) for p, dests in refused]
 
 

@@ -391,7 +391,7 @@ class Walk:
                 dests = self._last_dests
             else:
                 dests = draw_destinations(run.bounds, [*self.senders, process], self._biases, self._rng)
-            if not dests:
+            if not dests or run.why_not_send(process, dests):  # a scenario may demand a delivery first
                 return False
             if alternatives := run.send_alternatives(process, dests):
                 return self._try_event(SendEvent(process, dests, self._choose_alternative(alternatives)))
