@@ -312,6 +312,25 @@ def test_invalid_unicode_in_the_text_of_an_event_with_a_clock_is_part_of_the_id(
         assert (result.exit_code, result.documents[0]["messages"]) == (0, 1)
 
 
+@pytest.mark.parametrize("last", ["m2", "\\ud800"])
+def test_invalid_unicode_in_one_id_does_not_hide_a_violation_between_two_others(tmp_path, last):
+    """The first two ids differ only in a space of no width, and bob delivers them in the wrong order."""
+    ids = ["m1", "m\\u200b1", last]
+    lines = [f'{{"msg":"send {message}"}}\nalice {{"alice":{count}}}\n' for count, message in enumerate(ids, 1)]
+    for count, (message, known) in enumerate([(ids[1], 2), (ids[0], 2), (last, 3)], 1):
+        lines.append(f'{{"msg":"deliver {message}"}}\nbob {{"alice":{known}, "bob":{count}}}\n')
+    result = audit_text(tmp_path, "".join(lines))
+    assert (result.exit_code, result.documents[0]["messages"]) == (12, 3)
+
+
+@pytest.mark.parametrize("other_field", ["", ', "message": null', ', "message": 5'])
+def test_a_text_whose_sequence_number_is_empty_names_no_message(tmp_path, other_field):
+    log = '{"msg":"send seq="MORE}\nalice {"alice":1}\n{"msg":"deliver m1"}\nbob {"alice":1, "bob":1}\n'
+    without_id = audit_text(tmp_path, log.replace("send seq=", "work").replace("MORE", ""))
+    result = audit_text(tmp_path, log.replace("MORE", other_field))
+    assert (result.exit_code, result.documents[0]["messages"]) == (without_id.exit_code, 1)
+
+
 def test_a_huge_first_line_does_not_affect_the_other_lines(tmp_path):
     assert audit_text(tmp_path, "x" * 4_000_000 + "\n" + TRIANGLE).exit_code == 12
 

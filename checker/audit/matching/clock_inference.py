@@ -25,7 +25,6 @@ from ..arrays import index_in_run, starts_run
 from ..execution import Array, Execution, dictionary_encode
 from ..readers.clock_columns import parse_clocks
 from ..readers.clock_parser import MAX_ENTRIES
-from ..readers.conversions import to_arrow_array
 from ..readers.fields import parse_process_list
 from ..readers.sentences import parse_sentence_line
 from ..readers.vocabulary import Vocabulary
@@ -196,18 +195,22 @@ def parse_texts(table: pa.Table, words: Vocabulary, receiving: Array, processes:
     columns: dict[str, list[object]] = {"kind": [], "message": [], "destinations": []}
     for text, used, received in zip(texts.to_pylist(), uses, receipts, strict=True):
         record = parse_sentence_line(text.partition(": ")[0], words) or {}
-        kind = words.kind(record.get("kind", "")) or OTHER
+        message = _escape_id(record.get("message"))
+        kind = OTHER if message is None else words.kind(record["kind"]) or OTHER
         if (received and kind in (OTHER, SEND)) or (kind == SEND and used > 1):
             return None
         names = parse_process_list(record.get("destinations"))
         columns["kind"].append(kind)
-        columns["message"].append(record["message"] if kind else None)
+        columns["message"].append(message if kind else None)
         columns["destinations"].append(names if set(names or ()) <= processes else None)
     for name, values in columns.items():
-        # A text may be JSON, whose escapes can spell an id that is no valid Unicode.
-        column = to_arrow_array(values, name) if name == "message" else pa.array(values, table[name].type)
-        table = replace_column(table, name, column.take(index))
+        table = replace_column(table, name, pa.array(values, table[name].type).take(index))
     return table
+
+
+def _escape_id(value: object) -> str | None:
+    """Return an id as valid Unicode, which the escapes of a JSON text need not spell. Only a string is an id."""
+    return value.encode(errors="backslashreplace").decode() if isinstance(value, str) else None
 
 
 def is_each_sent_once(table: pa.Table) -> bool:
