@@ -11,7 +11,7 @@ from hypothesis import note
 
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from tests.common.fixtures.loop_programs import short_loops
-from tests.common.fixtures.python_programs import PRELUDE, buffer_models, functions
+from tests.common.fixtures.python_programs import PRELUDE, buffer_models, function_source, functions
 from tests.common.oracles.cpython_comparison import compare_function, compare_model
 from tests.common.support.fuzzing import check_examples
 
@@ -50,6 +50,11 @@ def compare_programs(kind, examples, random_seed, **options):
 def test_a_few_generated_functions_agree_with_cpython():
     counts = sum((compare_programs("functions", 10, seed, inputs=2) for seed in (1, 2, 3)), Counter())
     assert counts["compared"] >= MIN_SHARE * counts["programs"], counts
+
+
+def test_an_input_on_which_a_generated_loop_never_ends_is_skipped():
+    source = function_source("while k < n:\n for k in [1]:\n  pass\n k += 1\nreturn [k]")
+    assert compare_function(source, Random(1), inputs=6, by_paths=True) == {"equal": 2, "skipped": 4}  # n is 2, or more
 
 
 @pytest.mark.fuzz

@@ -53,10 +53,12 @@ NUMBERS = (0, 1, 2, 3, -1, -300, 60, 255, 256, 257, 1000, 2**31, 2**64, 2**64 + 
 """The integers from which inputs are drawn, including values at the limits of fixed-width types."""
 MAX_READS = 150_000
 """Evaluating quantifiers is exponential. An input that needs more table reads is counted as skipped."""
+MAX_ITERATIONS = 10_000
+"""A generated `while` loop may never end. An input that needs more iterations in all is counted as skipped."""
 
 
 class TooCostly(Exception):
-    """Evaluating the formulas on one input needs more than `MAX_READS` table reads."""
+    """One input needs more than `MAX_READS` table reads, or more than `MAX_ITERATIONS` iterations."""
 
 
 class MeteredTables(dict):
@@ -84,16 +86,19 @@ class IntegerRecorder(ast.NodeTransformer):
     """Collects the integers that a program computes: the quantifiers of its formulas range over these."""
 
     def __init__(self, source):
-        self.seen, tree = set(), ast.parse(source)
+        self.seen, self.iterations, tree = set(), 0, ast.parse(source)
         self.visit(tree.body[-1])
-        self.code = load(source, ast.fix_missing_locations(tree), record=self.record).code
+        hooks = {"record": self.record, "count_iteration": self.count_iteration}
+        self.code = load(source, ast.fix_missing_locations(tree), **hooks).code
 
     def visit(self, node):
-        """Wrap each expression that may give an integer in a call of `record`."""
+        """Wrap each expression that may give an integer in a call of `record`, and count the iterations of `while`."""
         if isinstance(node, ast.pattern):
             return node
         is_read = isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load)
         self.generic_visit(node)
+        if isinstance(node, ast.While):
+            node.body.insert(0, ast.Expr(ast.Call(ast.Name("count_iteration", ast.Load()), [], [])))
         computes = is_read or isinstance(node, ast.BinOp | ast.UnaryOp | ast.Call | ast.Constant)
         return ast.Call(ast.Name("record", ast.Load()), [node], []) if computes else node
 
@@ -106,11 +111,19 @@ class IntegerRecorder(ast.NodeTransformer):
                 self.record(item, depth - 1)
         return value
 
+    def count_iteration(self):
+        """Raise TooCostly after `MAX_ITERATIONS` calls."""
+        self.iterations += 1
+        if self.iterations > MAX_ITERATIONS:
+            raise TooCostly
+
     def integers(self, arguments):
-        """Run the program on `arguments`; return the integers that it meets, with 0 and the process ids."""
-        self.seen = set(range(arguments[0] + 1))
+        """Run the program; return the integers that it meets, with 0 and the process ids. Raises TooCostly."""
+        self.seen, self.iterations = set(range(arguments[0] + 1)), 0
         with suppress(Exception):
             self.record(list(self.code(*self.record(arguments))))
+        if self.iterations > MAX_ITERATIONS:  # the program itself may have caught the error
+            raise TooCostly
         return sorted(self.seen)
 
 
@@ -231,7 +244,12 @@ def compare_function(source, random, inputs=12, by_paths=False):
     recorder, outcomes = IntegerRecorder(source), Counter()
     for _ in range(inputs):
         tabulate(ARGUMENTS, arguments := random_arguments(random), "in", tables := {})
-        interpretation = Interpretation(arguments[0], recorder.integers(arguments), tables, {ME: 1})
+        try:
+            integers = recorder.integers(arguments)
+        except TooCostly:
+            outcomes["skipped"] += 1
+            continue
+        interpretation = Interpretation(arguments[0], integers, tables, {ME: 1})
         interpretation.tables = MeteredTables(interpretation.tables)
         try:
             actual = tuple(code(*arguments)) if is_lazy else code(*arguments)
