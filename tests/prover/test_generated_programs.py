@@ -52,9 +52,10 @@ def test_a_few_generated_functions_agree_with_cpython():
     assert counts["compared"] >= MIN_SHARE * counts["programs"], counts
 
 
-def test_an_input_on_which_a_generated_loop_never_ends_is_skipped():
+def test_an_obligation_fails_on_each_input_on_which_a_loop_never_ends():
     source = function_source("while k < n:\n for k in [1]:\n  pass\n k += 1\nreturn [k]")
-    assert compare_function(source, Random(1), inputs=6, by_paths=True) == {"equal": 2, "skipped": 4}  # n is 2, or more
+    outcomes = compare_function(source, Random(1), inputs=6, by_paths=True)
+    assert outcomes == {"equal": 2, "error predicted": 4}  # the loop ends only if n is at most 2
 
 
 @pytest.mark.fuzz

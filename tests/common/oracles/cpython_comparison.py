@@ -53,12 +53,12 @@ NUMBERS = (0, 1, 2, 3, -1, -300, 60, 255, 256, 257, 1000, 2**31, 2**64, 2**64 + 
 """The integers from which inputs are drawn, including values at the limits of fixed-width types."""
 MAX_READS = 150_000
 """Evaluating quantifiers is exponential. An input that needs more table reads is counted as skipped."""
-MAX_ITERATIONS = 10_000
-"""A generated `while` loop may never end. An input that needs more iterations in all is counted as skipped."""
+MAX_ITERATIONS = 1_000
+"""A generated `while` loop may never end. More iterations than these count as an error, so an obligation must fail."""
 
 
 class TooCostly(Exception):
-    """One input needs more than `MAX_READS` table reads, or more than `MAX_ITERATIONS` iterations."""
+    """Evaluating the formulas on one input needs more than `MAX_READS` table reads."""
 
 
 class MeteredTables(dict):
@@ -112,18 +112,20 @@ class IntegerRecorder(ast.NodeTransformer):
         return value
 
     def count_iteration(self):
-        """Raise TooCostly after `MAX_ITERATIONS` calls."""
+        """Count one iteration of a `while` loop, and stop a loop that does not end."""
         self.iterations += 1
+        self.check_termination()
+
+    def check_termination(self):
+        """Raise TimeoutError if the latest run has had more than `MAX_ITERATIONS` iterations."""
         if self.iterations > MAX_ITERATIONS:
-            raise TooCostly
+            raise TimeoutError
 
     def integers(self, arguments):
-        """Run the program; return the integers that it meets, with 0 and the process ids. Raises TooCostly."""
+        """Run the program on `arguments`; return the integers that it meets, with 0 and the process ids."""
         self.seen, self.iterations = set(range(arguments[0] + 1)), 0
         with suppress(Exception):
             self.record(list(self.code(*self.record(arguments))))
-        if self.iterations > MAX_ITERATIONS:  # the program itself may have caught the error
-            raise TooCostly
         return sorted(self.seen)
 
 
@@ -244,14 +246,10 @@ def compare_function(source, random, inputs=12, by_paths=False):
     recorder, outcomes = IntegerRecorder(source), Counter()
     for _ in range(inputs):
         tabulate(ARGUMENTS, arguments := random_arguments(random), "in", tables := {})
-        try:
-            integers = recorder.integers(arguments)
-        except TooCostly:
-            outcomes["skipped"] += 1
-            continue
-        interpretation = Interpretation(arguments[0], integers, tables, {ME: 1})
+        interpretation = Interpretation(arguments[0], recorder.integers(arguments), tables, {ME: 1})
         interpretation.tables = MeteredTables(interpretation.tables)
         try:
+            recorder.check_termination()
             actual = tuple(code(*arguments)) if is_lazy else code(*arguments)
         except Exception as error:
             actual = error
