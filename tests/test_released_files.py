@@ -28,6 +28,7 @@ RELEASES = [
     "0.11-865e979f",
     "0.12-2b086250",
     "0.13-5302a803",
+    "0.14-2bb22f6c",
 ]
 since_second_0_5 = pytest.mark.parametrize("in_copy_of_samples", RELEASES[1:], indirect=True)
 since_0_7 = pytest.mark.parametrize("in_copy_of_samples", RELEASES[2:], indirect=True)
@@ -148,6 +149,8 @@ def test_an_exported_program_runs_without_a_warning():
     "0.12-2b086250-theorem.json-prove bss",
     "0.13-5302a803-silence.json-check cykas --silence 2",
     "0.13-5302a803-theorem.json-prove bss",
+    "0.14-2bb22f6c-silence.json-check cykas --silence 2",
+    "0.14-2bb22f6c-theorem.json-prove bss",
 )
 @pytest.mark.parametrize(
     ("file", "command"),

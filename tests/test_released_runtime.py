@@ -18,7 +18,15 @@ from tests.common.support.cores import Group
 
 RELEASED = Path(__file__).parent / "released"
 VERSION_2 = RELEASED / "runtime-2"
-WITH_NODES = ["0.7-39dc329b", "0.9-adc1aefa", "0.10-af6c6dc9", "0.11-865e979f", "0.12-2b086250", "0.13-5302a803"]
+WITH_NODES = [
+    "0.7-39dc329b",
+    "0.9-adc1aefa",
+    "0.10-af6c6dc9",
+    "0.11-865e979f",
+    "0.12-2b086250",
+    "0.13-5302a803",
+    "0.14-2bb22f6c",
+]
 CORES = {release: json.loads((RELEASED / release / "runtime-cores.json").read_text()) for release in WITH_NODES}
 PEERS = {1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003"}
 """The addresses that the stored nodes know each other by. The tests listen on free ports instead."""
@@ -99,7 +107,16 @@ def test_a_backup_of_version_2_sends_its_question(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "release", ["0.8-5e63e0bb", "0.9-adc1aefa", "0.10-af6c6dc9", "0.11-865e979f", "0.12-2b086250", "0.13-5302a803"]
+    "release",
+    [
+        "0.8-5e63e0bb",
+        "0.9-adc1aefa",
+        "0.10-af6c6dc9",
+        "0.11-865e979f",
+        "0.12-2b086250",
+        "0.13-5302a803",
+        "0.14-2bb22f6c",
+    ],
 )
 def test_stored_nodes_finish_the_change_of_members_that_one_of_them_had_begun(release, tmp_path):
     folder = shutil.copytree(RELEASED / release / "changing", tmp_path / "nodes")

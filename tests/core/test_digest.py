@@ -133,7 +133,7 @@ def test_built_in_models_have_the_digests_of_the_release():
 
 
 @pytest.mark.parametrize(
-    "release", ["0.9-adc1aefa", "0.10-af6c6dc9", "0.11-865e979f", "0.12-2b086250", "0.13-5302a803"]
+    "release", ["0.9-adc1aefa", "0.10-af6c6dc9", "0.11-865e979f", "0.12-2b086250", "0.13-5302a803", "0.14-2bb22f6c"]
 )
 @pytest.mark.parametrize("name", ["thrifty", "buffered"])
 def test_a_released_trace_knows_the_users_unchanged_file(release, name, monkeypatch):
