@@ -12,13 +12,11 @@ of your own is made of.
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Sequence
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from precede.checker.imports.scope import observe_imports
-from precede.checker.support.compat import AliasFinder
+from precede.checker.support.compat import serve_aliases
 from precede.checker.support.hooks import (
     error_renderers,
     evidence_parsers,
@@ -268,8 +266,8 @@ def _let_signals_cancel_proofs() -> None:
     installed.append(Cancellation(defer_interrupts, deliver_interrupts, cancel_on_signal))
 
 
-sys.meta_path.insert(0, AliasFinder())  # keeps the module paths of earlier releases importable
-observe_imports()  # a later job must tell an edited file from a value that the program has set
+for _package in ("checker", "checker.support", "proofs"):  # keeps the module paths of earlier releases importable
+    serve_aliases(import_module(f"precede.{_package}"))
 # Lower layers may not import the viewer, programs or the command line, so they call them through these lists.
 html_renderers.append(_render_html)
 error_renderers.append(_render_error)
@@ -277,4 +275,4 @@ page_renderers.append(_render_page)
 program_checkers.append(_check_program)
 problem_parsers.append(_parse_problem)
 evidence_parsers.append(_parse_evidence)
-_let_signals_cancel_proofs()  # after the finder, which must see all further imports
+_let_signals_cancel_proofs()  # after the aliases, which must see all further imports of precede

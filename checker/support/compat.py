@@ -4,24 +4,26 @@ The table maps an old module to `[new module, {old name: new name}]`, all below 
 another module is written `module:name`. Only a failed look-up reads the table.
 
 For example, the row `"checker.question": ["checker.core.problem", {"Question": "Problem"}]` lets `from
-precede.checker.question import Question` give the class `Problem`, with a DeprecationWarning. The package `precede`
-installs `AliasFinder` as an import hook. For a module that has moved, it makes a `ModuleAlias`; to a module that still
-exists, it adds a `__getattr__` that knows the old names.
+precede.checker.question import Question` give the class `Problem`, with a DeprecationWarning. An `AliasFinder` serves
+each folder of the checker and the proofs, and so sees no import of the program around precede. For a module that has
+moved, it makes a `ModuleAlias`; to a module that still exists, it adds a `__getattr__` that knows the old names.
 """
 
 from __future__ import annotations
 
 import os
+import sys
 import warnings
-from collections.abc import Sequence
+from collections.abc import Iterator
 from functools import cache, partial
 from importlib import import_module
-from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from importlib.machinery import SOURCE_SUFFIXES, FileFinder, ModuleSpec, SourceFileLoader
 from operator import attrgetter
 from types import CodeType, ModuleType
 from typing import Any, NamedTuple
 
 PREFIX = "precede."
+_TABLE_FILE = os.path.join(os.path.dirname(__file__), "aliases.json")
 SILENT = frozenset(
     f"precede.checker.{name}"
     for name in (
@@ -49,7 +51,7 @@ def read_aliases() -> dict[str, Alias]:
     """Return the table, by the full names of the old modules."""
     import json
 
-    with open(os.path.join(os.path.dirname(__file__), "aliases.json"), encoding="utf-8") as file:
+    with open(_TABLE_FILE, encoding="utf-8") as file:
         return {PREFIX + old: Alias(PREFIX + new, names) for old, (new, names) in json.load(file).items()}
 
 
@@ -114,31 +116,56 @@ class ModuleAlias(ModuleType):
         return sorted(self.__all__)
 
 
-class _RenamingLoader(SourceFileLoader):
-    """Loads a module as usual, and lets it answer to the old names of its members."""
+def serve_aliases(package: ModuleType) -> None:
+    """Let the old paths and names below a package of precede be found."""
+    package.__path__ = _PackagePath(package.__path__)
+
+
+class _PackagePath(list[str]):
+    """The folders of a package. They register their finder whenever Python searches them, as anyone may drop it."""
+
+    def __iter__(self) -> Iterator[str]:
+        for folder in super().__iter__():
+            if not isinstance(sys.path_importer_cache.get(folder), AliasFinder):
+                loader: Any = _RenamingLoader
+                sys.path_importer_cache[folder] = AliasFinder(folder, (loader, SOURCE_SUFFIXES))
+            yield folder
+
+
+class _RenamingLoader:
+    """Loads a module as usual, and lets it answer to the old names of its members.
+
+    It is no subclass of `SourceFileLoader`, because pytest replaces such a loader in the package of a plugin.
+    """
+
+    def __init__(self, name: str, path: str) -> None:
+        self._loader = SourceFileLoader(name, path)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(object.__getattribute__(self, "_loader"), name)
 
     def exec_module(self, module: ModuleType) -> None:
-        super().exec_module(module)
+        if hasattr(module, "__path__"):
+            serve_aliases(module)
+        self._loader.exec_module(module)
         vars(module)["__getattr__"] = partial(resolve_name, module.__name__, vars(module).get("__getattr__"))
 
 
-class AliasFinder:
-    """The import hook. `find_spec` makes it a finder for `sys.meta_path`; the other methods load moved modules."""
+class AliasFinder(FileFinder):
+    """Finds the modules in one folder, and those that the table has there. The other methods load moved modules."""
 
-    def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
-        """Return how to load a module of the checker or the proofs; None for all others."""
-        if not name.startswith(("precede.checker.", "precede.proofs.")):
-            return None
-        spec = PathFinder.find_spec(name, path, target)
+    def find_spec(self, name: str, target: ModuleType | None = None) -> ModuleSpec | None:
+        """Return how to load a module; None if neither the folder nor the table has it."""
+        spec = super().find_spec(name, target)
         if spec is not None and spec.origin is not None:  # without an origin it is a folder that an upgrade left behind
-            if type(spec.loader) is SourceFileLoader:
-                spec.loader = _RenamingLoader(name, spec.origin)
             return spec
         # No such file exists, so only the table can know the name.
         if name not in read_aliases():
-            return None
-        is_package = any(other.startswith(f"{name}.") for other in read_aliases())
-        return ModuleSpec(name, self, is_package=is_package)  # type: ignore[arg-type]
+            return spec
+        spec = ModuleSpec(name, self)  # type: ignore[arg-type]
+        if any(other.startswith(f"{name}.") for other in read_aliases()):
+            spec.submodule_search_locations = _PackagePath([_TABLE_FILE])  # no folder, so it has only aliases
+        return spec
 
     def create_module(self, spec: ModuleSpec) -> ModuleType:
         """Return the alias of a moved module."""
