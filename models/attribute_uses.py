@@ -182,13 +182,14 @@ def _classify_use(node: ast.AST, name: str, owners: set[str]) -> Use:
 
 def _list_user_modules(cls: type) -> list[ModuleType]:
     """Return the modules of a model's classes, and all that these import except for installed packages."""
-    # A module is imported if it, or one of its classes or functions, is a global of another.
+    # A module is imported if it, or one of its classes or functions, is a global of another. `isinstance` would run a
+    # proxy among those globals.
     homes = (sys.modules.get(base.__module__) for base in cls.__mro__ if not _is_library(base.__module__))
     modules = list(dict.fromkeys(filter(None, homes)))
     for module in modules:  # the list grows
         for value in list(vars(module).values()):
-            home = sys.modules.get(value.__module__) if isinstance(value, type | FunctionType) else value
-            if isinstance(home, ModuleType) and home not in modules and not _is_library(home.__name__):
+            home = sys.modules.get(value.__module__) if issubclass(type(value), type | FunctionType) else value
+            if issubclass(type(home), ModuleType) and home not in modules and not _is_library(home.__name__):
                 folders = Path(vars(home).get("__file__") or "").parts
                 modules += [] if {"site-packages", "dist-packages"} & set(folders) else [home]
     return modules

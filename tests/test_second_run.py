@@ -205,7 +205,7 @@ class Session(RuleBasedStateMachine):
 
     @initialize(package=st.sampled_from(["", "bundle"]))
     def write(self, package):
-        self.package, self.imported, self.assignments, self.may_refuse = package, {}, frozenset(), False
+        self.package, self.imported, self.assignments, self.may_renew = package, {}, frozenset(), False
         write_modules(self.folder, package, MODULES, self.edited)
 
     @precondition(lambda self: not self.package)
@@ -231,7 +231,7 @@ class Session(RuleBasedStateMachine):
     @rule(name=st.sampled_from(list(MODULES)), checks=st.booleans())
     def edit(self, name, checks):
         self.edited ^= {name}
-        self.may_refuse = bool(self.imported)
+        self.may_renew = bool(self.imported)
         write_modules(self.folder, self.package, [name], self.edited)
         if checks:
             self.check()
@@ -241,31 +241,29 @@ class Session(RuleBasedStateMachine):
     def reload(self):
         for name in MODULES:
             importlib.reload(self.imported[name])
-        self.assignments, self.may_refuse = frozenset(), False
+        self.assignments, self.may_renew = frozenset(), False
         self.check()
 
     @rule()
     def check(self):
         self.compare(str(Path(self.package, "vectors.py:Mine")), str(Path(self.package, "wishes.py:typed")))
 
-    @precondition(lambda self: self.imported and not self.may_refuse)
+    @precondition(lambda self: self.imported and not self.may_renew)
     @rule()
     def check_objects_with_files(self):
         self.compare(self.imported["vectors"].Mine, str(Path(self.package, "wishes.py:typed")))
         self.compare(str(Path(self.package, "vectors.py:Mine")), self.imported["wishes"].typed)
 
     def compare(self, model, typed):
-        answers = answer_in_plain_python(self.package, self.edited, self.assignments)
-        for check, expected in zip(CHECKS, answers, strict=True):
-            try:
-                result = eval(check, {"precede": precede, "model": model, "typed": typed})
-            except precede.PrecedeError as error:
-                names_module = any(name in str(error) for name in MODULES)
-                if not (self.may_refuse and names_module and re.search("(?i)reload|restart", str(error))):
-                    raise
-            else:
-                assert eval(ANSWER, {"result": result}) == expected, check
-                self.verdicts.add(result.verdict)
+        """Only after an edit may a job drop settings, and only those of the modules that its result names."""
+        for number, check in enumerate(CHECKS):
+            result = eval(check, {"precede": precede, "model": model, "typed": typed})
+            renewed = " ".join(note for note in result.import_notes if note.startswith("importing"))
+            assert self.may_renew or not renewed
+            kept = frozenset(one for one in self.assignments if one.partition(".")[0] not in renewed)
+            expected = answer_in_plain_python(self.package, self.edited, kept)[number]
+            assert eval(ANSWER, {"result": result}) == expected, check
+            self.verdicts.add(result.verdict)
 
 
 @pytest.mark.fuzz

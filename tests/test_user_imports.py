@@ -135,31 +135,33 @@ def test_a_session_answers_as_a_new_process_after_each_edit(jobs, autoreload, ru
     assert "holds" not in mixed
 
 
-TWO_DATA_FILES = """
-import os, pathlib
-SLACK = int(pathlib.Path("slack.txt").read_text()) + int(pathlib.Path(os.environ["EXTRA"]).read_text())
-"""
+DATA_FILES = {
+    "computed": 'import os, pathlib\nSLACK = int(pathlib.Path(os.environ["EXTRA"]).read_text())',
+    "listed": 'import pathlib\nSLACK = sum(int(file.read_text()) for file in pathlib.Path().glob("ex*"))',
+}
 EDIT_OF_DATA = """
 import os, pathlib
 os.environ["EXTRA"] = "extra"
-import {imports}
+import config, precede
 print(precede.check("mine.py", sends=2).verdict)
 pathlib.Path("extra").write_text("1")
-print(precede.check("mine.py", sends=2).verdict)
+result = precede.check("mine.py", sends=2)
+print(result.verdict, *result.restrictions)
 """
 
 
 @pytest.mark.slow
-def test_an_edit_of_a_file_with_a_computed_name_counts_or_gets_a_note(tmp_path):
-    def run_session(imports):
-        folder = shutil.copytree(CASES / "sweep", tmp_path / imports)
-        (folder / "config.py").write_text((folder / "config.py").read_text() + TWO_DATA_FILES)
-        (folder / "slack.txt").write_text("0")
-        (folder / "extra").write_text("0")
-        command = [sys.executable, "-c", EDIT_OF_DATA.format(imports=imports)]
-        return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=True)
-
-    note = "note: precede may miss edits of the files that config has read: import precede first"
-    assert run_session("config, precede").stderr.splitlines() == [note] * 2
-    advised = run_session("precede, config")
-    assert (advised.stdout.split(), advised.stderr) == (["holds", "violated"], "")
+@pytest.mark.parametrize(
+    ("style", "answer"),
+    [
+        ("computed", "violated importing config anew"),
+        ("listed", "holds taking your import of config, which may be older than the environment or the files"),
+    ],
+)
+def test_an_edit_of_a_file_with_a_computed_name_counts_or_gets_a_note(style, answer, tmp_path):
+    folder = shutil.copytree(CASES / "sweep", tmp_path / "sweep")
+    (folder / "config.py").write_text((folder / "config.py").read_text() + DATA_FILES[style])
+    (folder / "extra").write_text("0")
+    assert subprocess.check_output([sys.executable, "-c", EDIT_OF_DATA], cwd=folder, text=True).startswith(
+        f"holds\n{answer}"
+    )

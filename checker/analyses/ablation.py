@@ -13,9 +13,9 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, fields, replace
-from enum import Enum
+from functools import cached_property
 from pathlib import Path
-from types import CodeType, ModuleType
+from types import CodeType
 from typing import Any
 
 from precede.checker.core.bounds import Bounds
@@ -37,9 +37,8 @@ from precede.checker.core.property_records import (
 )
 from precede.checker.core.property_records.record import Culprit, Kind
 from precede.checker.core.result import PropertyResult, Result
-from precede.checker.imports.edits import list_settings
-from precede.checker.imports.fingerprints import ATOMS
-from precede.checker.imports.records import find_home, look_up
+from precede.checker.imports.places import belongs_to_user
+from precede.checker.imports.records import find_home
 from precede.checker.imports.scope import enter_scope
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.series import OnProgress
@@ -48,6 +47,7 @@ from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt, reason_of
 from precede.checker.support.verdicts import Verdict
 from precede.models import Model
+from .module_settings import copy_settings, list_settings
 from .sizes import MeanSize, measure_mean_size
 from .step_removal import LabelledStep, find_labelled_steps, remove_step
 
@@ -246,13 +246,26 @@ class Ablation:
             return size, None
         return None, Stopped(f"incomplete: {stopped}, while packets were measured", reason)
 
+    @cached_property
+    def _settings(self) -> list[str]:
+        """The names whose values the caller has set in the model's module."""
+        scope = self.calls.loaded.scope
+        if not belongs_to_user(self._module) or (scope and self._module in scope.own):
+            return []
+        code = compile(self._source, self.file, "exec", dont_inherit=True)
+        name, package = f"{self._module.__name__}__fresh", self._module.__package__
+        with enter_scope(scope):
+            fresh = execute_module(code, ModuleLabels(), name, self.file, package)
+            del sys.modules[fresh.__name__]
+        return list_settings(self._module, fresh)
+
     def _load_ablated(self, code: CodeType) -> ModelCalls:
         """Rebuild the model from the changed module `code`, and return its call interface."""
         name, package = f"{self._module.__name__}__ablated", self._module.__package__
         try:
             with enter_scope(self.calls.loaded.scope):
                 changed = execute_module(code, ModuleLabels(), name, self.file, package)
-            _copy_settings(self._module, changed)
+            copy_settings(self._module, self._settings, changed)
             cls = getattr(changed, type(self.model).__name__)
             model = cls(**{f.name: getattr(self.model, f.name) for f in fields(cls) if f.init})
         except Exception as error:
@@ -261,17 +274,6 @@ class Ablation:
 
     def _explore(self, calls: ModelCalls, on_progress: OnProgress, limits: Limits) -> Result:
         return model_check(Problem(calls, self.bounds, self.checked, search=STATE_SEARCH, limits=limits), on_progress)
-
-
-def _copy_settings(module: ModuleType, variant: ModuleType) -> None:
-    """Give the variant of a module the values that the caller has set in that module."""
-    constants = [name for name, value in vars(module).items() if type(value) in ATOMS and not name.startswith("__")]
-    for name in (*constants, *list_settings(module)):
-        owner, _, member = name.rpartition(".")
-        value = look_up(module, name)
-        if isinstance(value, Enum) and value.__module__ == module.__name__:  # the variant has its own enums
-            value = look_up(variant, type(value).__qualname__)(value.value)
-        setattr(look_up(variant, owner) if owner else variant, member, value)
 
 
 def default_properties(calls: ModelCalls) -> tuple[str, ...]:

@@ -3,7 +3,6 @@
 import gc
 import sys
 
-from precede.checker.imports.records import Record
 from precede.checker.support.dependencies import explain_missing_package
 from precede.checker.support.errors import EnvironmentProblem
 
@@ -20,7 +19,6 @@ def main() -> None:
         sys.exit(EnvironmentProblem.exit_code)
     finally:
         gc.enable()
-    Record.is_needed_later = False
     run_command_line()
 
 

@@ -1,156 +1,203 @@
-"""Tells which modules an edit has outdated, and whether a copy of one would drop a setting."""
+"""Tells whether the file of a module of the caller was edited after its import, which precede has not seen.
+
+The evidence is the times of the file, the bytecode that Python has cached, and the module's functions and constants.
+"""
 
 from __future__ import annotations
 
+import dis
+import marshal
+import os
 import sys
-import time
-from collections.abc import Iterable, Iterator, Mapping
+import warnings
+from collections.abc import Iterator
 from contextlib import suppress
-from functools import cache
-from types import FunctionType, ModuleType
+from importlib.machinery import SourceFileLoader
+from importlib.util import MAGIC_NUMBER
+from itertools import pairwise
+from pathlib import Path
+from types import CodeType, FunctionType, ModuleType
+from typing import Any
 
 from . import syntax
-from .fingerprints import LAZY_IMPORT, take_fingerprints
-from .records import LATEST, RECORDS, Record, look_up, read_file, store_record
+from .findings import Doubt, Finding
+from .namespaces import get_home_name, is_class, look_up, read_namespace
+from .places import belongs_to_user, get_place
+from .process import read_change_time
+from .records import RECORDS, Record, find_record, read_source, seems_imported_as_created
+from .settings import compare, list_differences, list_statements
 
-CLOCK_TICK = 0.02
-"""The precision of the times of files and processes, in seconds."""
-
-
-def list_dependencies(module: ModuleType, modules: Mapping[str, ModuleType]) -> Iterator[ModuleType]:
-    """Yield those of the `modules` that a module imports, or from which it has a value."""
-    if record := RECORDS.get(module):
-        if any(call in (record.source or b"") for call in (b"import_module(", b"__import__(")):
-            yield from (other for other in modules.values() if other.__name__ != "__main__")
-        names = [name if name in modules else name.rpartition(".")[0] for name in record.imports]
-        for value in list(vars(module).values()):
-            is_definition = issubclass(type(value), type | FunctionType)
-            names.append(value.__module__ if is_definition else type(value).__module__)
-        yield from (modules[name] for name in names if name in modules)
+BYTECODE_HEADER_BYTES = 16
 
 
-def list_closure(module: ModuleType, modules: dict[str, ModuleType]) -> list[ModuleType]:
-    """Return a module with all its packages and dependencies, direct or not."""
-    found = [module]
-    for known in found:  # the list grows
-        package = modules.get(known.__name__.rpartition(".")[0], known)
-        found += {package, *list_dependencies(known, modules)}.difference(found)
-    return found
+def examine_source(module: ModuleType) -> Finding | None:
+    """Return the doubt whether a module was made from the present text of its file, if there is any."""
+    record, name = find_record(module), get_home_name(module)
+    source, older = read_source(record.file), f"older than {record.file.name}"
+    if record.is_edited or (record.is_source_known and source != record.source):
+        setting = None if record.is_edited else _find_setting(module)
+        warning = f"{name} was edited, so your setting of {name}.{setting} does not count: {_advise_reload(name)}"
+        return Finding(Doubt.EDITED, f"is {older}", setting and warning)
+    if not record.is_source_known:
+        if source != record.source:
+            RECORDS[module] = record = Record(module, record.since, is_source_known=False)
+        if finding := _examine_new_import(module, record):
+            return finding
+        record.is_source_known = True
+    return Finding(Doubt.INPUT_CHANGED, f"may be {older}") if record.is_source_assumed else None
 
 
-def find_outdated(modules: Mapping[str, ModuleType], replaced: Iterable[ModuleType]) -> dict[ModuleType, ModuleType]:
-    """Return the outdated `modules`, each with the one that is the cause. Other files stand for the `replaced` ones."""
-    records = {module: RECORDS[module] for module in modules.values() if module in RECORDS}
-    records.pop(sys.modules["__main__"], None)  # it is still running
-    causes = {module: module for module, record in records.items() if record.find_edit() or is_doubtful(record)}
-    causes |= {module: module for module in replaced}
-    for name in [name for name in LATEST.keys() - modules.keys() if LATEST[name].find_edit()]:
-        for module, record in records.items():  # the caller has unloaded that module, but not its importers
-            may_use = record.finished > LATEST[name].finished and name.split(".")[-1].encode() in (record.source or b"")
-            if may_use and any(f"{used}.".startswith(f"{name}.") for used in record.imports):
-                causes[module] = module
-    if not causes and not any(record.reloaded for record in records.values()):
-        return {}
-    edges = [(module, other) for module in records for other in list_dependencies(module, modules)]
-    for module, other in edges:
-        if other in records and records[other].reloaded > records[module].finished:
-            causes[module] = module
-    while more := {module: causes[other] for module, other in edges if other in causes and module not in causes}:
-        causes |= more
-    return causes
+def _advise_reload(name: str) -> str:
+    return f"call importlib.reload({name}) and set it again"
 
 
-def is_doubtful(record: Record) -> bool:
-    """Return whether a file may have been edited between the import of a module and the making of its record."""
-    if record.is_source_certain:
-        return False
-    files = record.data if record.has_fresh_bytecode else (record.file, *record.data)  # its import wrote that
-    stats = (file.stat() for file in files if file.exists())
-    is_recent = any(max(stat.st_ctime, stat.st_mtime) > _find_start_time() + CLOCK_TICK for stat in stats)
-    return is_recent and not record.find_edit()
-
-
-@cache
-def _find_start_time() -> float:
-    with suppress(Exception):  # a browser has no psutil
-        import psutil
-
-        started = psutil.Process().create_time()
-        if sys.platform == "linux":  # there psutil counts from a boot time in whole seconds
-            started += time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) - psutil.boot_time()
-        return float(started)
-    return 0
-
-
-def find_changed_import(record: Record) -> str | None:
-    """Return another module of the user that a module assigns to while it is imported, as by `config.SLACK = 1`."""
-    tree = syntax.parse(record.source)
-    changes = set(syntax.list_changed_variables(tree))
-    modules = {known: module for module, known in RECORDS.items()}
-    for variable, name in syntax.list_imports(tree, record.package):
-        other = LATEST.get(name) or LATEST.get(name.rpartition(".")[0])
-        if other is None or other not in modules:
-            continue
-        if (variable, True) in changes or ((variable, False) in changes and list_settings(modules[other])):
-            return name
+def _examine_new_import(module: ModuleType, record: Record) -> Finding | None:
+    name, cached = get_home_name(module), _read_cached_code(module)
+    is_recent = record.file.is_file() and read_change_time(record.file) > record.since.time
+    if is_recent:
+        code = _compile(record.source)
+        is_cached = cached is not None and cached[0] == code
+        seems_current = is_cached or seems_imported_as_created(record.file)
+        if name == "__main__" or (cached and not is_cached) or not _has_functions_of(module, code, with_lines=True):
+            record.is_edited, record.earlier_code = True, cached[0] if cached else None
+            return Finding(Doubt.EDITED, f"is older than {record.file.name}")
+        difference = min(list_differences(module), default=None)
+        if difference and seems_current:  # another process may have read the file, or written its bytecode
+            return Finding(Doubt.UNKNOWN, f"may be older than {record.file.name}, or has a setting of {difference}")
+        if difference:
+            warning = f"precede cannot tell whether {name}.{difference} was set or edited: {_advise_reload(name)}"
+            return Finding(Doubt.EDITED_OR_SET, f"may be older than {record.file.name}", warning)
+        record.is_source_assumed = not seems_current
+    if cached and cached[1] > record.since.time:  # the import wrote it, and then read its data
+        record.since = record.since._replace(time=cached[1])
     return None
 
 
-def list_settings(module: ModuleType) -> list[str]:
-    """Return the names, such as "SLACK" or "Mine.load", whose values have changed since the module's record."""
-    first = RECORDS[module].values if module in RECORDS else {}
-    return [name for name, now in take_fingerprints(module).items() if first.get(name, now).data != now.data]
+def accept_patched(module: ModuleType) -> bool:
+    """Take an edited module as current if it has got the new functions and constants in place, as by `%autoreload`."""
+    old = find_record(module)
+    RECORDS[module] = new = Record(module, old.since, is_source_known=True)
+    if old.is_source_known:
+        before, after = ({one.describe(): one for one in record.statements} for record in (old, new))
+        variables = {one.variable for one in new.statements if one.name}
+        is_kept = all(before[text].variable in variables for text in before.keys() - after.keys())
+        has_values = is_kept and all(compare(module, after[text]) for text in after.keys() - before.keys())
+    else:
+        has_values = not list_differences(module)
+    new.is_source_assumed = old.is_source_assumed or not old.is_source_known
+    if not has_values or not _has_functions_of(module, _compile(new.source), with_lines=False):
+        RECORDS[module] = old
+    return RECORDS[module] is new
 
 
-def _run_again(module: ModuleType, source: bytes | None) -> Record | None:
-    """Return the record of a source that runs with a module's name and imports, but leaves it alone; None on errors."""
-    scratch = ModuleType(module.__name__)
-    for name in vars(module).keys() & {"__file__", "__package__", "__path__", "__spec__"}:
-        vars(scratch)[name] = vars(module)[name]
-    record = Record(scratch, is_observed=True)
-    if find_changed_import(record) or find_changed_import(RECORDS[module]):
-        return None
-    with suppress(Exception, SystemExit):
-        record.execute(compile(source or b"", str(record.file), "exec", dont_inherit=True), scratch)
-        return record
+def _find_setting(module: ModuleType) -> str | None:
+    """Return a variable of an edited module whose value is neither that of the old source nor that of the new one."""
+    old = find_record(module)
+    settings = set(list_differences(module))
+    RECORDS[module] = Record(module, old.since, is_source_known=True)
+    try:
+        return min(settings - {one.variable for one in list_statements(module) if compare(module, one)}, default=None)
+    finally:
+        RECORDS[module] = old
+
+
+def _compile(source: bytes) -> CodeType:
+    with suppress(SyntaxError, ValueError), warnings.catch_warnings(action="ignore"):
+        return compile(source, "", "exec", dont_inherit=True)
+    return compile("raise SyntaxError", "", "exec")
+
+
+def _read_cached_code(module: ModuleType) -> tuple[CodeType, float] | None:
+    """Return the bytecode that an import of the module would have written, and the time of its file."""
+    spec = look_up(module, "__spec__")
+    if not sys.dont_write_bytecode and spec is not None and type(spec.loader) is SourceFileLoader:
+        with suppress(OSError, ValueError, EOFError, TypeError):
+            data = Path(spec.cached).read_bytes()
+            if data.startswith(MAGIC_NUMBER):  # Python's own import trusts this file in the same way
+                return marshal.loads(data[BYTECODE_HEADER_BYTES:]), os.path.getmtime(spec.cached)
     return None
 
 
-def confirm_current(module: ModuleType) -> bool:
-    """Return whether a module agrees with its present files apart from settings, as after `%autoreload`; record it."""
-    old = RECORDS[module]
-    new = _run_again(module, read_file(old.file))
-    if new is None:
-        return False
-    present = take_fingerprints(module)
-    for name in old.values.keys() | new.values.keys():
-        if new.values.get(name) not in (present.get(name), old.values.get(name)):
+def _has_functions_of(module: ModuleType, code: CodeType, with_lines: bool) -> bool:
+    """Return whether each function that a module has from its own file is one that this code defines."""
+    if "@pytest_ar" in read_namespace(module):  # pytest has rewritten its assertions
+        return True
+    defined = [nested if with_lines else _describe(nested) for nested in _list_nested(code)]
+    files = {get_place(module), str(find_record(module).file)}
+    names = {nested.co_qualname for nested in _list_nested(code)}
+    for function in _list_functions(module):
+        present = function.__code__
+        is_own = present.co_filename in files or (not with_lines and function.__qualname__ in names)
+        if is_own and (present if with_lines else _describe(present)) not in defined:
             return False
-    store_record(module, new)
     return True
 
 
-def find_dropped_setting(module: ModuleType, copy: ModuleType) -> str | None:
-    """Return a name whose value in the caller's module is neither that of its import nor that of the copy."""
-    old: Record | None = RECORDS[module]
-    present, new = take_fingerprints(module), RECORDS[copy].values
-    differing = [name for name in present if name not in new or present[name].data != new[name].data]
-    if differing and old and not old.is_observed:
-        old = _run_again(module, old.source)
-    first = old.values if old else {}
-    changed = [name for name in differing if name not in first or present[name].data != first[name].data]
-    deleted = first.keys() & new.keys() - present.keys()
-    resolved = {name for name in first if first[name].data is LAZY_IMPORT and _has_imported_value(module, name)}
-    return min({*changed, *deleted} - resolved, default=None)
+def _list_functions(module: ModuleType) -> Iterator[FunctionType]:
+    """Yield the functions among the globals of a module, in its classes, and behind decorators."""
+    values, seen = list(read_namespace(module).values()), set()
+    for value in values:  # the list grows
+        if id(value) in seen:
+            continue
+        seen.add(id(value))
+        if is_class(value) and get_home_name(value) == get_home_name(module):
+            values += read_namespace(value).values()
+        elif type(value) in (staticmethod, classmethod):
+            values.append(value.__func__)
+        elif type(value) is property:
+            values.append(value.fget)
+        elif type(value) is FunctionType and value.__globals__ is read_namespace(module):
+            yield value
+        values.append(look_up(value, "__wrapped__"))
 
 
-def _has_imported_value(module: ModuleType, variable: str) -> bool:
-    """Return whether a global has the value that an import statement gives it."""
-    record, value = RECORDS[module], vars(module).get(variable)
-    imports = syntax.list_imports(syntax.parse(record.source), record.package)
-    for name in (name for target, name in imports if target == variable):
-        home, _, member = name.rpartition(".")
-        homes = filter(None, (sys.modules.get(home), *(other for other in RECORDS if other.__name__ == home)))
-        if look_up(value, "__name__") == name or any(look_up(other, member) is value for other in homes):
-            return True
-    return False
+def _list_nested(code: CodeType) -> Iterator[CodeType]:
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield constant
+            yield from _list_nested(constant)
+
+
+def _describe(code: CodeType) -> tuple[Any, ...]:
+    """Describe code without its line numbers, which `%autoreload` does not always keep."""
+    constants = [_describe(each) if isinstance(each, CodeType) else each for each in code.co_consts]
+    return code.co_code, code.co_names, code.co_varnames, constants
+
+
+def find_lasting_change(module: ModuleType) -> str | None:
+    """Return another module that the import before an edit has changed, as by `config.SLACK = 1`, unlike a new one."""
+    record = find_record(module)
+    is_certain = record.is_source_known and not record.is_source_assumed
+    source = record.source if is_certain else record.earlier_source
+    earlier = record.earlier_code or _compile(source or b"")
+    origins = dict(syntax.list_imports(record.tree, record.package))
+    dropped = set(_list_changes(earlier)) - set(_list_changes(_compile(read_source(record.file))))
+    for is_assignment, variable, *_ in sorted(dropped):
+        value = look_up(module, variable)
+        origin = value if belongs_to_user(value) else sys.modules.get(origins.get(variable, "").rpartition(".")[0])
+        if belongs_to_user(origin) and (is_assignment or list_differences(origin)):
+            return get_home_name(origin)
+    return None
+
+
+def _list_changes(code: CodeType) -> Iterator[tuple[Any, ...]]:
+    """Yield (True, "a", "b") for `a.b = 1` and (False, "a", "f") for `a.f()`, outside functions and a script's part.
+
+    The source of an earlier import may be gone, so this reads bytecode.
+    """
+    instructions = list(dis.get_instructions(code))
+    for instruction, following in pairwise(instructions):
+        if instruction.argval == "__main__":
+            return
+        is_assignment = instruction.opname in ("STORE_ATTR", "STORE_SUBSCR")
+        if is_assignment or (instruction.opname.startswith("CALL") and following.opname == "POP_TOP"):
+            start, end = _get_span(instruction)
+            parts = [each for each in instructions if start <= _get_span(each)[0] and _get_span(each)[1] <= end]
+            if names := [str(each.argval) for each in parts if each.opcode in dis.hasname]:
+                yield is_assignment, *names
+
+
+def _get_span(instruction: dis.Instruction) -> tuple[tuple[int, int], tuple[int, int]]:
+    """Return the line and column at which the source of an instruction starts, and those at which it ends."""
+    line, end_line, column, end_column = (number or 0 for number in instruction.positions or (0, 0, 0, 0))
+    return (line, column), (end_line, end_column)

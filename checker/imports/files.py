@@ -7,84 +7,77 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from importlib import import_module
-from importlib.machinery import PathFinder
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
 from types import ModuleType
 
 from . import syntax
-from .edits import confirm_current, find_outdated, list_closure
-from .notes import note_missed_settings, note_unknown_data
-from .records import PRECEDE_FOLDERS, RECORDS, Record, list_user_modules, read_file
-from .reuse import fill_cache, take_from_cache
-from .scope import (
-    OutdatedModule,
-    RecordingLoader,
-    Scope,
-    find_free_name,
-    is_library,
-    is_same_place,
-    observe_imports,
-    user_code_lock,
-)
+from .places import PRECEDE_FOLDERS, list_modules_of
+from .records import RECORDS, read_source
+from .reuse import remember_modules, take_earlier_import
+from .scope import OutdatedModule, Scope, ScopeLoader, find_free_name, is_library, user_code_lock
 from .side_effects import confine_changes
 
 _permanent: set[ModuleType] = set()
+"""The modules that were imported for nodes."""
 
 
-def import_file(path: Path, scope: Scope, follows_edits: bool = True) -> ModuleType:
-    """Return the module of a file in this scope. Raises OutdatedModule, and whatever the user's code raises.
-
-    Without `follows_edits`, the caller's modules are taken even if they are outdated, except that of the file itself,
-    and keep what the file assigns in them.
-    """
-    observe_imports()
+def import_file(path: Path, scope: Scope) -> ModuleType:
+    """Return the module of a file in this scope. Raises OutdatedModule, and whatever the user's code raises."""
     file = path.resolve()
-    depth, confirmed = _count_packages(file), set()
+    depth, fixed, retried = _count_packages(file), dict(scope.modules), set()
     while True:
         try:
-            return _import_once(file, depth, scope, follows_edits)
-        except OutdatedModule as refusal:
-            cause = next((cause for old, cause in scope.outdated.values() if old is refusal.module), None)
-            with Scope():  # the caller's own modules
-                if cause is None or cause in confirmed or cause not in RECORDS or not confirm_current(cause):
-                    raise
-            confirmed.add(cause)
+            return _import_once(file, depth, scope)
+        except OutdatedModule:
+            raise
         except Exception as error:
+            failed = scope.failure[1] if scope.failure and scope.failure[0] is error else file
+            if failed not in retried:
+                retried.add(failed)
+                if take_earlier_import(scope, failed, error, fixed):
+                    continue
             has_package = file.with_name("__init__.py") in scope.modules
             if not depth or _find_import_level(file) or (has_package and not isinstance(error, ImportError)):
                 raise
             depth = 0  # it is a script that merely lies in a package
+        finally:
+            scope.failure = None
 
 
 def import_for_good(path: Path) -> ModuleType:
-    """Import a file for code that runs outside any job. Its modules stay imported where their names are free."""
+    """Import a file for code that runs outside any job. Its modules stay imported where their names are free.
+
+    The caller's modules are taken even if they are outdated, except that of the file itself, and keep what the file
+    assigns in them.
+    """
+    scope = Scope()
+    scope.renewable = lambda module: module in _permanent or RECORDS[module].file == path.resolve()
     with user_code_lock:
-        module = import_file(path, scope := Scope(), follows_edits=False)
+        module = import_file(path, scope)
         with scope:
-            modules = list_user_modules()
-            used = list_closure(module, modules)
-            names = {name for other in used if other in RECORDS for name in RECORDS[other].imports}
-            is_unfinished = any(name.partition(".")[0] not in sys.modules for name in names)
+            own = scope.list_own_modules()
+            packages = {name: sys.modules.get(name.rpartition(".")[0]) for name in own}
+            names = {name for other in scope.modules.values() for name in RECORDS[other].imports}
+            is_unfinished = any(name.partition(".")[0] not in sys.modules for name in names - {"*"})
         with Scope():
-            callers = set(list_user_modules().values()) - _permanent
-            _permanent.update(set(used) - callers)
-            for name, other in sorted(modules.items()):
+            _permanent.update(own.values())
+            for name, other in sorted(own.items()):
                 package, _, child = name.rpartition(".")
-                is_free = sys.modules.get(name, other) in _permanent and sys.modules.get(package) is modules.get(
-                    package
-                )
-                if other in used and is_free:
+                if sys.modules.get(name, other) in _permanent and sys.modules.get(package) is packages[name]:
                     sys.modules[name] = other
                     if package:
                         vars(sys.modules[package]).setdefault(child, other)
+            for name in own:  # as after an import, each module stands behind those that it uses
+                if sys.modules.get(name) is own[name]:
+                    sys.modules[name] = sys.modules.pop(name)
             sys.path += [folder for folder in scope.folders if is_unfinished and folder not in sys.path]
     return module
 
 
 def _find_import_level(file: Path) -> int:
     """Return the most dots in the relative imports at the top of a file."""
-    return max(map(len, re.findall(rb"^from (\.+)", read_file(file) or b"", re.MULTILINE)), default=0)
+    return max(map(len, re.findall(rb"^from (\.+)", read_source(file), re.MULTILINE)), default=0)
 
 
 def _count_packages(file: Path) -> int:
@@ -99,7 +92,7 @@ def _count_packages(file: Path) -> int:
     package = file.parents[depth - 1].name
     if not depth or package in sys.stdlib_module_names:
         return 0
-    imports = [name.split(".") for _, name in syntax.list_imports(syntax.parse(read_file(file)), package)]
+    imports = [name.split(".") for _, name in syntax.list_imports(syntax.parse(read_source(file)), package)]
     members = {entry.stem for entry in file.parent.iterdir()}
     # If a neighbour has the name of the package, only the import of a submodule shows which of them is meant.
     uses_package = any(top == package and (top not in members or members & set(rest)) for top, *rest in imports)
@@ -109,33 +102,29 @@ def _count_packages(file: Path) -> int:
     return 0 if uses_neighbour and not level and not uses_package else depth
 
 
-def _import_once(file: Path, depth: int, scope: Scope, follows_edits: bool) -> ModuleType:
+def _import_once(file: Path, depth: int, scope: Scope) -> ModuleType:
     root = file.parents[depth]
     name = ".".join(file.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
-    with _searching(scope, [str(root), str(file.parent)]):
-        callers = _choose_modules(file, scope, follows_edits)
-        with scope, confine_changes(scope, callers if follows_edits else {}):
-            if file not in scope.modules and depth:
-                scope.shadow([name.partition(".")[0]], root)
-                import_module(name.rpartition(".")[0] or name)
-            if file not in scope.modules:
-                _run_file(file, name if depth else find_free_name(name.replace(".", "_")), scope)
-            if scope.refusal:
-                raise scope.refusal
-            module = scope.modules[file]
-            used = [other for other in list_closure(module, list_user_modules()) if other in RECORDS]
-            scope.require_current_classes(used)
-            for other in used:
-                RECORDS[other].announce_use()
-                note_missed_settings(other)
-                note_unknown_data(other)
-            if Record.is_needed_later:
-                fill_cache(scope, callers)
-    return module
+    with _searching(scope, [str(root), str(file.parent)]), scope, confine_changes(scope):
+        if not scope.modules and not scope.passed and not list_modules_of(file):
+            scope.preferred_folder = str(root)
+        scope.adopt(syntax.list_prefixes(name) if depth or scope.preferred_folder else (), file)
+        if file not in scope.modules and depth:
+            scope.shadow([name.partition(".")[0]], root)
+            import_module(name.rpartition(".")[0] or name)
+        if file not in scope.modules:
+            _run_file(file, name if depth else find_free_name(name.replace(".", "_")), scope)
+        if scope.refusal:
+            raise scope.refusal
+        scope.require_current_classes()
+        for module in scope.modules.values():
+            RECORDS[module].announce_use()
+        remember_modules(scope)
+    return scope.modules[file]
 
 
 def _run_file(file: Path, name: str, scope: Scope) -> None:
-    spec = spec_from_file_location(name, file, loader=RecordingLoader(name, str(file)))
+    spec = spec_from_file_location(name, file, loader=ScopeLoader(name, str(file)))
     assert spec is not None
     scope.bind(name, module := module_from_spec(spec))
     try:
@@ -156,42 +145,3 @@ def _searching(scope: Scope, folders: list[str]) -> Iterator[None]:
         raise
     finally:
         scope.folders = list(dict.fromkeys((*earlier, *scope.folders)))
-
-
-def _choose_modules(file: Path, scope: Scope, follows_edits: bool) -> dict[str, ModuleType]:
-    """Give the scope the current modules of the caller and the last job, and hide the rest. Return the caller's."""
-    with Scope():
-        callers = list_user_modules()
-        files = {module: RECORDS[module].file for module in callers.values() if module in RECORDS}
-        if not scope.modules and not scope.passed and file not in files.values():
-            scope.replaced = _list_replaced(scope, callers)
-        causes = find_outdated(callers, scope.replaced)
-    if not follows_edits:
-        renewable = {*scope.replaced, *_permanent, *(module for module in files if files[module] == file)}
-        causes = {module: cause for module, cause in causes.items() if cause in renewable}
-    with scope:
-        for name, module in sorted(callers.items()):
-            place = files.get(module)
-            if module in causes and (place is None or scope.modules.get(place) is not module):
-                if sys.modules.get(name) is module:
-                    scope.bind(name, None)
-                if place:
-                    scope.outdated[place] = module, causes[module]
-            elif place and place not in scope.modules and not (name == "__main__" and RECORDS[module].find_edit()):
-                scope.modules[place] = module
-                if scope.outdated.pop(place, None):
-                    scope.bind(name, module)
-        take_from_cache(scope)
-    return callers
-
-
-def _list_replaced(scope: Scope, callers: dict[str, ModuleType]) -> list[ModuleType]:
-    """Return the caller's modules whose top-level names mean other files in the folder of the scope."""
-    tops = set()
-    for name, module in callers.items():
-        neighbour = None if "." in name or name == "__main__" else PathFinder.find_spec(name, scope.folders[:1])
-        if neighbour and not is_same_place(neighbour, module):
-            spec = scope.locate(name)
-            if spec and not is_same_place(spec, module):
-                tops.add(name)
-    return [module for name, module in callers.items() if name.partition(".")[0] in tops]

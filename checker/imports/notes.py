@@ -1,35 +1,32 @@
-"""Notes for the two cases in which the caller's import may not be the program that a user expects."""
+"""Collects what a job has assumed about the caller's imports. Its result states that, in text and as restrictions."""
 
 from __future__ import annotations
 
 import logging
-import sys
-from types import ModuleType
+from contextvars import ContextVar
 
-from . import syntax
-from .fingerprints import take_fingerprints
-from .records import RECORDS
+MAX_NAMES = 5
 
-_warn = logging.getLogger("precede").warning
-
-
-def note_unknown_data(module: ModuleType) -> None:
-    """Say if a module that was imported before precede reads files. Its source need not name them all."""
-    record = RECORDS[module]
-    is_program = module.__name__ == "__main__" or "@pytest_ar" in vars(module)
-    if not record.is_observed and not is_program and syntax.list_reading_calls(syntax.parse(record.source)):
-        _warn("note: precede may miss edits of the files that %s has read: import precede first", module.__name__)
+Notes = dict[str, list[str]]
+"""Clauses such as "taking your import of {}, which ...", each with the names of the modules that it is about."""
+job_notes: ContextVar[Notes | None] = ContextVar("job_notes", default=None)
 
 
-def note_missed_settings(module: ModuleType) -> None:
-    """Say where the caller has set `a.b` only after this module ran `from a import b`."""
-    for name in RECORDS[module].imports:
-        owner, _, member = name.rpartition(".")
-        origin, first = sys.modules.get(owner, sys), RECORDS[module].values.get(member)
-        if origin not in RECORDS or first is None or vars(origin).get(member) is vars(module).get(member):
-            continue
-        values = RECORDS[origin].values, take_fingerprints(module), take_fingerprints(origin)
-        had, has, is_set_to = (table.get(member, first).data for table in values)
-        if had == has != is_set_to:
-            message = "note: %s was set after %s imported it, and does not reach that module: set %s.%s too"
-            _warn(message, name, module.__name__, module.__name__, member)
+def add_note(clause: str, module: str) -> None:
+    """Add a clause about a module to the result of the running job, if there is one."""
+    if (notes := job_notes.get()) is not None and module not in notes.setdefault(clause, []):
+        notes[clause].append(module)
+
+
+def format_notes(notes: Notes | None) -> list[str]:
+    """Return the clauses, with their modules."""
+    clauses = []
+    for clause, names in (notes or {}).items():
+        more = f" and {len(names) - MAX_NAMES} more" if len(names) > MAX_NAMES else ""
+        clauses.append(clause.replace("{}", ", ".join(names[:MAX_NAMES]) + more, 1))
+    return clauses
+
+
+def warn(text: str) -> None:
+    """Log a difference that the caller should know of even if it reads only the verdict."""
+    logging.getLogger("precede").warning("note: %s", text)

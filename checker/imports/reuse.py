@@ -1,79 +1,75 @@
-"""Keeps the modules that the last job has imported, so that the next need not run them again."""
+"""Lets a job go on if a module can be imported only once in a process, as one that calls `set_start_method`.
+
+Each job runs the modules that the caller has not imported, so that they read today's inputs. Only if that fails does
+it take the module from an earlier job, and only if no change of its file or its inputs is known.
+"""
 
 from __future__ import annotations
 
-import os
 import sys
-from functools import cache
+from collections.abc import Mapping
+from pathlib import Path
 from types import ModuleType
-from typing import Any, NamedTuple
 
-from .edits import list_closure
-from .fingerprints import Fingerprints, take_fingerprints
-from .records import RECORDS, list_user_modules
-from .scope import (
-    Scope,
-    get_origin,
-)
+from .dependencies import list_closure
+from .findings import Doubt
+from .notes import add_note
+from .outdated import Examination
+from .records import RECORDS
+from .scope import Scope
 
-
-class _Cached(NamedTuple):
-    """A module that a job has imported, with all that must be unchanged if the next job is to use it again."""
-
-    module: ModuleType
-    values: dict[ModuleType, Fingerprints]  # its own, and those of its direct and indirect dependencies
-    places: dict[str, str | None]  # where the top-level names that they import were found
-    environment: tuple[Any, ...]
+_earlier: dict[Path, dict[str, ModuleType]] = {}
+"""For each file, the modules of the last job that ran it. They stay out of `sys.modules`, where the caller imports."""
+_unrepeatable: set[Path] = set()
 
 
-_cache: dict[str, _Cached] = {}
-"""These stay out of `sys.modules`, where an `import` of the caller would get them even after an edit."""
+def remember_modules(scope: Scope) -> None:
+    """Keep the modules that the current scope has run, and forget those of other folders."""
+    for file in _earlier.keys() - _unrepeatable:
+        if not any(map(file.is_relative_to, scope.folders)):
+            del _earlier[file]
+    modules = scope.list_own_modules()
+    _earlier.update({RECORDS[module].file: modules for module in modules.values() if module in RECORDS})
 
 
-def _read_environment() -> tuple[Any, ...]:
-    return os.getcwd(), list(sys.argv), {**os.environ, "PYTEST_CURRENT_TEST": ""}
+def take_earlier_import(scope: Scope, file: Path, error: Exception, fixed: Mapping[Path, ModuleType]) -> bool:
+    """Give a scope the earlier import of a file that has now raised `error`; return whether that was possible.
 
-
-def fill_cache(scope: Scope, callers: dict[str, ModuleType]) -> None:
-    """Cache the modules of the current scope, except the `callers` and the copies of those."""
-    modules, fingerprint, locate = list_user_modules(), cache(take_fingerprints), cache(scope.locate)
-    shadowed = scope.shadowed or {}
-    own = {name: module for name, module in modules.items() if name not in callers and name not in shadowed}
-    _cache.clear()
-    for name, module in own.items():
-        closure = list_closure(module, modules)
-        records = {other: RECORDS[other] for other in closure if other in RECORDS}
-        tops = {used.partition(".")[0] for record in records.values() for used in record.imports}
-        if "__main__" in tops or not {*own.values(), *callers.values()}.issuperset(closure):  # it would keep a copy
-            continue
-        values = {
-            other: records[other].values if other in own.values() and other in records else fingerprint(other)
-            for other in closure
-        }
-        specs = {top: locate(top) for top in (*tops, name.partition(".")[0])}
-        places = {top: get_origin(spec) if spec else None for top, spec in specs.items()}
-        _cache[name] = _Cached(module, values, places, _read_environment())
-
-
-def take_from_cache(scope: Scope) -> None:
-    """Give the current scope the cached modules whose inputs and values are all unchanged."""
-    fingerprint, locate = cache(take_fingerprints), cache(scope.locate)
-    free = {name: entry for name, entry in _cache.items() if name not in sys.modules}
-
-    def is_unchanged(module: ModuleType, values: Fingerprints) -> bool:
-        name, record = module.__name__, RECORDS.get(module)
-        if module is not (free[name].module if name in free else sys.modules.get(name)):
-            return False
-        if record and (record.file in scope.outdated or scope.modules.get(record.file, module) is not module):
-            return False
-        if record and record.file in scope.compilers and scope.compilers[record.file][0] != module.__file__:
-            return name not in free and fingerprint(module) == values  # messages name a file as it was typed
-        return not (record and record.find_edit()) and fingerprint(module) == values
-
-    for name, (module, values, places, environment) in sorted(free.items()):
-        specs = {top: locate(top) for top in places}
-        is_found = places == {top: get_origin(spec) if spec else None for top, spec in specs.items()}
-        if is_found and environment == _read_environment() and all(map(is_unchanged, values, values.values())):
+    `fixed` are the modules whose classes the job already uses.
+    """
+    earlier = _earlier.get(file, {})
+    roots = [module for module in earlier.values() if module in RECORDS and RECORDS[module].file == file]
+    needed = list_closure(roots, earlier)
+    if not needed or any(fixed.get(RECORDS[module].file, module) is not module for module in needed):
+        return False
+    kept = {name: module for name, module in earlier.items() if module in needed}
+    if not _is_unchanged(kept):
+        return False
+    with scope:
+        for name, module in scope.list_own_modules().items():
+            if module in RECORDS and RECORDS[module].file not in fixed:
+                scope.bind(name, None)
+                scope.modules.pop(RECORDS[module].file, None)
+        scope.own.update(needed)
+        for name, module in kept.items():
             scope.bind(name, module)
-            if module in RECORDS:
-                scope.modules[RECORDS[module].file] = module
+            scope.modules[RECORDS[module].file] = module
+        scope.adopt(name for module in needed for name in RECORDS[module].imports)
+    _unrepeatable.add(file)
+    clause = f"taking {{}} from an earlier job, since a second import of {file.name} raises {type(error).__name__}"
+    for name in kept:
+        add_note(clause, name)
+    return True
+
+
+def _is_unchanged(kept: dict[str, ModuleType]) -> bool:
+    """Return whether nothing is known against these modules, and against those of the caller that they import."""
+    with (trial := Scope()):
+        if not sys.modules.keys().isdisjoint(kept):  # the caller has imported one since
+            return False
+        for name, module in kept.items():
+            trial.bind(name, module)
+        examination = Examination(list_closure(kept.values()))
+        has_old_copy = any(examination.has_differences(module) for module in kept.values())
+    doubts = {finding.doubt for findings in examination.findings.values() for finding in findings}
+    return not has_old_copy and doubts <= {Doubt.UNKNOWN}

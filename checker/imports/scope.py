@@ -2,26 +2,34 @@
 
 A `Scope` is a set of changes to `sys.modules` and `sys.path`: outdated modules are hidden, and the modules that the job
 imports are added. At most one scope is current, which means that its changes are applied. So the caller gets its own
-modules back after a job, and two models can each have a `config.py`.
+modules back after a job, and two models can each have a `config.py`. Only while a scope is current does precede have a
+finder in `sys.meta_path`.
 """
 
 from __future__ import annotations
 
+import linecache
 import os
 import sys
+import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from contextvars import ContextVar
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
-from importlib.util import cache_from_source
 from operator import delitem, setitem
 from pathlib import Path
 from threading import RLock, active_count
 from types import CodeType, ModuleType
 from typing import Any, ClassVar, cast
 
-from .edits import find_changed_import, find_dropped_setting, is_doubtful
-from .records import RECORDS, Record, get_place, is_user_place, list_user_modules, look_up, store_record
+from .dependencies import list_closure, list_imported
+from .edits import find_lasting_change
+from .namespaces import get_home_name, is_class, is_module, look_up, read_namespace
+from .notes import add_note
+from .outdated import Examination
+from .places import get_place, is_user_place, list_modules_of
+from .process import find_start, read_change_time, take_moment
+from .records import RECORDS, Record, find_record
 
 user_code_lock = RLock()
 """Held while user code runs, because the current scope, the coverage marks and `sys.stdout` are shared by threads."""
@@ -61,8 +69,17 @@ class Scope:
         """The one module of each file."""
         self.outdated: dict[Path, tuple[ModuleType, ModuleType]] = {}
         """For each file, the caller's hidden module and the module that has outdated it."""
-        self.replaced: list[ModuleType] = []
-        """The caller's modules whose names mean other files here."""
+        self.own: set[ModuleType] = set()
+        """The modules that precede has run."""
+        self.taken: list[ModuleType] = []
+        """The caller's modules that the job uses as they are."""
+        self.on_take: Callable[[list[ModuleType]], None] | None = None
+        self.preferred_folder: str | None = None
+        """A folder whose files replace the caller's modules of the same names."""
+        self.renewable: Callable[[ModuleType], bool] | None = None
+        """For a node, which shares the caller's modules: whether one may be imported anew. None for a job."""
+        self.failure: tuple[BaseException, Path] | None = None
+        """The last exception of an import, with the innermost file whose import it has ended."""
         self.passed: list[Any] = []
         """The classes, modules and sentinels that the job has got from the caller."""
         self.compilers: dict[Path, tuple[str, Compiler]] = {}
@@ -78,6 +95,12 @@ class Scope:
         """For each changed entry of a table, that table and the value which the next switch puts there."""
         self._portions: dict[str, list[str]] = {}
         self._appended: list[str] = []
+        self._examined: set[ModuleType] = set()
+
+    @property
+    def is_for_job(self) -> bool:
+        """Whether the scope is that of a job, and not of a node."""
+        return self.renewable is None
 
     def __reduce__(self) -> tuple[Any, ...]:
         return Scope, (self.folders,)  # the modules travel with the model
@@ -115,11 +138,68 @@ class Scope:
         """Let `import name` give this module within the scope; for None, let it look for the file."""
         package, _, child = name.rpartition(".")
         tables: list[tuple[dict[str, Any], str]] = [(sys.modules, name)]
-        if package in sys.modules and type(vars(sys.modules[package]).get(child, sys)) is ModuleType:
+        if package in sys.modules and is_module(look_up(sys.modules[package], child, sys)):
             tables.append((vars(sys.modules[package]), child))
         for table, key in tables:
             self.own_entry(table, key)
             _put(table, key, module or _ABSENT)
+
+    def list_own_modules(self) -> dict[str, ModuleType]:
+        """Return the modules that this scope, which is current, has imported, in the order of `sys.modules`."""
+        bound = {name: one for name, one in sys.modules.copy().items() if (id(sys.modules), name) in self._entries}
+        own = {id(module) for module in self.own}
+        return {name: module for name, module in bound.items() if id(module) in own or name in self._portions}
+
+    def adopt(self, names: Iterable[str], file: Path | None = None) -> None:
+        """Take or hide the caller's modules that have these names or this file, and all that those import."""
+        named = [*list_imported(names), *(list_modules_of(file) if file else ())]
+        roots = [module for module in named if module not in self._examined and module not in self.own]
+        if not roots:
+            return
+        with Scope():  # the caller's own modules
+            # A package without a file may be one that this scope has found.
+            closure = list_closure(one for one in roots if get_home_name(one) not in self._portions)
+            replaced = [module for module in closure if self._is_replaced(get_home_name(module).partition(".")[0])]
+            pinned = {sys.modules.get(get_home_name(value)) for value in self.passed}
+            examination = Examination(closure, [module for module in closure if module in pinned])
+            order = {name: position for position, name in enumerate(list(sys.modules))}
+            new = sorted(set(closure) - self._examined, key=lambda module: order.get(get_home_name(module), 0))
+            edited = [module for module in new if self._may_renew(module) and examination.is_outdated(module)]
+        hidden = [old for old, _ in self.outdated.values()]
+        causes = {one: cause for cause in (*edited, *replaced, *hidden) for one in examination.list_affected(cause)}
+        self._examined.update(new)
+        for module in new:
+            examination.warn_of_differences(module, is_taken=module not in causes)
+            if module in causes:
+                self._hide(module, causes[module], with_submodules=module in replaced)
+            else:
+                examination.note_assumptions(module)
+                self.modules.setdefault(RECORDS[module].file, module)
+                self.taken.append(module)
+            RECORDS[module].mark_seen()
+        if self.on_take:
+            self.on_take([module for module in new if module not in causes])
+
+    def _may_renew(self, module: ModuleType) -> bool:
+        return self.renewable is None or self.renewable(module)
+
+    def _is_replaced(self, top: str) -> bool:
+        """Return whether a top-level name of a module of the caller means another file here."""
+        if self.preferred_folder is None or top == "__main__" or top not in sys.modules:
+            return False
+        neighbour = PathFinder.find_spec(top, [self.preferred_folder])
+        if not neighbour or is_same_place(neighbour, sys.modules[top]):
+            return False
+        spec = self.locate(top)
+        return spec is not None and not is_same_place(spec, sys.modules[top])
+
+    def _hide(self, module: ModuleType, cause: ModuleType, with_submodules: bool) -> None:
+        name = get_home_name(module)
+        self.outdated[RECORDS[module].file] = module, cause
+        if sys.modules.get(name) is module and name != "__main__":
+            self.bind(name, None)
+        for child in [child for child in sys.modules.copy() if with_submodules and child.startswith(f"{name}.")]:
+            self.bind(child, None)
 
     def locate(self, name: str, path: Sequence[str] | None = None) -> ModuleSpec | None:
         """Find a module of the user: in the `folders`, on Python's path, and last in the working folder.
@@ -156,7 +236,9 @@ class Scope:
 
     def execute(self, module: ModuleType) -> None:
         """Run a module from its source, unless its file has a module already. Raises OutdatedModule."""
-        record, name = Record(module, is_observed=True), module.__name__
+        record, name = Record(module, take_moment(), is_source_known=True), module.__name__
+        self.own.add(module)
+        self.adopt((), record.file)
         if self.modules.setdefault(record.file, module) is not module:
             sys.modules[name] = self.modules[record.file]  # Python's import returns this one
             return
@@ -165,13 +247,18 @@ class Scope:
             self._prepare(module)
             module.__file__, compiler = self.compilers.get(record.file, (module.__file__, compile_source))
             code = compiler(record.source or record.file.read_bytes(), module)
+            self.adopt(record.imports)
             self.shadow({name.partition(".")[0] for name in record.imports}, record.file)
+            record.mark_seen()
             record.announce_use()
-            record.execute(code, module)
+            linecache.cache.pop(code.co_filename, None)  # explanations and proofs read the lines from there
+            _run_code(code, module)
+            record.finished = time.time()
             self._require_faithful_copy(module)
         except BaseException as error:
             del self.modules[record.file]
             self.refusal = error if isinstance(error, OutdatedModule) else self.refusal
+            self.failure = self.failure if self.failure and self.failure[0] is error else (error, record.file)
             raise
 
     def _prepare(self, module: ModuleType) -> None:
@@ -201,34 +288,34 @@ class Scope:
     def _require_faithful_copy(self, copy: ModuleType) -> None:
         if RECORDS[copy].file not in self.outdated:
             return
-        module, cause = self.outdated[RECORDS[copy].file]
-        if cause in RECORDS and is_doubtful(RECORDS[cause]):
-            reason = f"precede cannot tell whether the module {cause.__name__} was edited or set after its import"
-            raise OutdatedModule(cause, reason)
+        module, _ = self.outdated[RECORDS[copy].file]
         outdated = f"your import of {module.__name__} is from before an edit, and a new one would"
-        if setting := find_dropped_setting(module, copy):
-            raise OutdatedModule(module, f"{outdated} drop what may be your setting of {module.__name__}.{setting}")
-        if changed := find_changed_import(RECORDS[module]):
+        if changed := find_lasting_change(module):
             raise OutdatedModule(module, f"{outdated} not undo what the old one has assigned in {changed}")
         pairs = [(module, copy), *((value, vars(copy).get(key)) for key, value in vars(module).items())]
         replaced = {id(old) for old, new in pairs if old is not new}
         if not replaced.isdisjoint(map(id, self.passed)):
             raise OutdatedModule(module, f"{outdated} differ from the one that your class or function uses")
+        add_note("importing {} anew, without your settings, since your import is outdated", module.__name__)
 
-    def require_current_classes(self, modules: Iterable[ModuleType]) -> None:
-        """Raise OutdatedModule if the caller has passed an earlier version of a class of one of these modules."""
-        for module in modules:
-            for cls in self.passed:
-                is_member = isinstance(cls, type) and cls.__module__ == module.__name__
-                is_changed = module in RECORDS and (RECORDS[module].reloaded or RECORDS[module].file in self.outdated)
-                if is_member and is_changed and look_up(module, cls.__qualname__) not in (cls, None):
+    def require_current_classes(self) -> None:
+        """Raise OutdatedModule if the caller has passed a class from before the edit of a module that is used here."""
+        for module in self.modules.values():
+            for cls in filter(is_class, self.passed):
+                is_member = cls.__module__ == module.__name__ and look_up(module, cls.__qualname__) not in (cls, None)
+                file = find_record(module).file
+                if is_member and (file in self.outdated or read_change_time(file) > find_start().time):
                     reason = f"what you passed uses {module.__name__}.{cls.__qualname__} from before an edit"
                     raise OutdatedModule(module, reason)
 
 
+def _run_code(code: CodeType, module: ModuleType) -> None:
+    exec(code, vars(module))
+
+
 def read_table(table: Table) -> Mapping[str, Any]:
     """Return a dict itself, or the attributes of a class."""
-    return vars(table) if isinstance(table, type) else table
+    return read_namespace(table) if isinstance(table, type) else table
 
 
 def _put(table: Table, key: str, value: Any) -> None:
@@ -246,6 +333,10 @@ def switch_scope(scope: Scope | None) -> None:
             previous, Scope.current = Scope.current, scope
             for changed in filter(None, (previous, scope)):
                 changed._swap()
+            if previous is None:
+                _FINDER.install()
+            elif scope is None:
+                _FINDER.remove()
 
 
 def enter_scope(scope: Scope | None) -> AbstractContextManager[object]:
@@ -291,7 +382,7 @@ def find_free_name(name: str) -> str:
 
 def find_ordinarily(name: str, path: Sequence[str] | None) -> ModuleSpec | None:
     """Find a module as Python does without precede."""
-    finders = [finder for finder in sys.meta_path[sys.meta_path.index(_FINDER) + 1 :] if hasattr(finder, "find_spec")]
+    finders = [finder for finder in sys.meta_path[sys.meta_path.index(PathFinder) :] if hasattr(finder, "find_spec")]
     return next(filter(None, (finder.find_spec(name, path) for finder in finders)), None)
 
 
@@ -300,39 +391,42 @@ def _get_importing_scope() -> Scope | None:
     return Scope.current if Scope._enclosing or job_scopes.get() is not None or active_count() == 1 else None
 
 
-class RecordingLoader(SourceFileLoader):
-    """Runs a module of the user, and makes its record."""
+class ScopeLoader(SourceFileLoader):
+    """Runs a module of the user for the current scope."""
 
     def exec_module(self, module: ModuleType) -> None:
-        """Run the module for the current scope, or else for the caller."""
+        """Run the module."""
         if scope := _get_importing_scope():
-            return scope.execute(module)
-        record = Record(module, is_observed=True)
-        is_stale = os.path.exists(cache_from_source(self.path)) and not record.has_fresh_bytecode
-        code = None if is_stale else self.get_code(self.name)
-        record.execute(code or compile_source(record.source or b"", module), module)
-        store_record(module, record)
+            scope.execute(module)
+        else:
+            super().exec_module(module)
 
 
 class _Finder:
+    """Lets the current scope import the user's modules.
+
+    It is put into a copy of `sys.meta_path`. Another thread may be going through that list, and would skip a finder if
+    an earlier one were removed from it.
+    """
+
+    def install(self) -> None:
+        self._callers_finders = sys.meta_path
+        position = sys.meta_path.index(PathFinder)
+        sys.meta_path = [*sys.meta_path[:position], self, *sys.meta_path[position:]]
+
+    def remove(self) -> None:
+        self._callers_finders[:] = [finder for finder in sys.meta_path if finder is not self]
+        sys.meta_path = self._callers_finders
+
     def find_spec(self, name: str, path: Sequence[str] | None = None, target: Any = None) -> ModuleSpec | None:
-        if name.startswith("precede."):
-            return None
-        scope = _get_importing_scope()
-        spec = (scope.find_spec(name, path) if scope else None) or find_ordinarily(name, path)
-        if spec and type(spec.loader) is SourceFileLoader and is_user_place(name, spec.loader.path):
-            spec.loader = RecordingLoader(name, spec.loader.path)
+        scope = None if name.startswith("precede.") else _get_importing_scope()
+        spec = scope.find_spec(name, path) if scope else None
+        if spec and type(spec.loader) is SourceFileLoader:
+            spec.loader = ScopeLoader(name, spec.loader.path)
         return spec
 
 
 _FINDER = _Finder()
-for _function in (RecordingLoader.exec_module, Record.execute):
+for _function in (ScopeLoader.exec_module, _run_code):
     # `warnings` skips the frames of such files, so a module's warning is still blamed on its importer.
     _function.__code__ = _function.__code__.replace(co_filename="<precede's importlib._bootstrap>")
-
-
-def observe_imports() -> None:
-    """Record the user's modules from now on, and those that are imported already as they are."""
-    if _FINDER not in sys.meta_path:
-        sys.meta_path.insert(sys.meta_path.index(PathFinder), _FINDER)
-        list_user_modules()

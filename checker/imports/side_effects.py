@@ -11,18 +11,23 @@ from functools import partial
 from types import ModuleType, SimpleNamespace
 from typing import Any
 
-from .fingerprints import LAZY_IMPORT
-from .scope import (
-    Scope,
-    pop_package,
-    read_table,
-)
+from .namespaces import MISSING, get_home_name, is_class, read_namespace
+from .scope import Scope, pop_package, read_table
+from .settings import LAZY_IMPORT
+
+Saved = dict[int, tuple[Any, Any]]
+"""By address: containers and classes, each with a copy of its items."""
 
 
 @contextmanager
-def confine_changes(scope: Scope, callers: dict[str, ModuleType]) -> Iterator[None]:
-    """Keep within the scope what a file adds to `sys.path`, and what it assigns in the caller's modules."""
-    path, saved = list(sys.path), _save_containers(callers)
+def confine_changes(scope: Scope) -> Iterator[None]:
+    """Keep within the scope what a file adds to `sys.path`; for a job, also what it sets in the caller's variables."""
+    path = list(sys.path)
+    saved: Saved = {}
+    if scope.is_for_job:
+        saved[id(os.environ)] = os.environ, dict(os.environ)  # else `load_dotenv` would hide the next edit of its file
+        _save_containers(saved, scope, scope.taken)
+        scope.on_take = partial(_save_containers, saved, scope)
     scope.first_entry, scope.shadowed, scope.refusal = path[0], {}, None
     try:
         yield
@@ -31,36 +36,37 @@ def confine_changes(scope: Scope, callers: dict[str, ModuleType]) -> Iterator[No
             if modules or name in sys.stdlib_module_names:
                 pop_package(name)
                 sys.modules.update(modules)
-        for container, before in saved:
-            if isinstance(container, list | set):
+        for container, before in saved.values():
+            if type(container) in (list, set):
                 if list(map(id, container)) != list(map(id, before)):
                     scope.on_switch.append(partial(_exchange_items, container, before))
                 continue
             for key, value in list(read_table(container).items()):
+                old = before.get(key, MISSING)
+                is_changed = old != value if container is os.environ else old is not value
                 # The first use of a lazy import assigns too, and would tie the caller to a module of this job.
-                if key not in before or before[key] is not value or type(value) is LAZY_IMPORT:
+                if is_changed or type(value) is LAZY_IMPORT:
                     scope.own_entry(container, key, before)
         scope.folders += [os.path.abspath(entry) for entry in sys.path if entry not in path]
         sys.path[:] = path
-        scope.first_entry = scope.shadowed = None
+        scope.first_entry = scope.shadowed = scope.on_take = None
 
 
-def _save_containers(modules: dict[str, ModuleType]) -> list[tuple[Any, Any]]:
-    """Return the globals of these modules and the containers and classes in them, each with a copy of its items."""
-    saved: dict[int, tuple[Any, Any]] = {}
-    values: list[Any] = [vars(module) for name, module in modules.items() if name != "__main__"]
+def _save_containers(saved: Saved, scope: Scope, modules: list[ModuleType]) -> None:
+    """Save the globals of these modules of the caller, and the containers and classes in them."""
+    homes = {get_home_name(module) for module in scope.taken}
+    values: list[Any] = [read_namespace(module) for module in modules if get_home_name(module) != "__main__"]
     for value in values:  # the list grows
         kind = type(value)
         if id(value) in saved or value is sys.modules or value is sys.path or value is vars(builtins):
             continue
         if kind in (list, set):
             saved[id(value)] = value, list(value)
-        elif kind is dict or (issubclass(kind, type) and value.__module__ in modules):
+        elif kind is dict or (is_class(value) and get_home_name(value) in homes):
             saved[id(value)] = value, dict(read_table(value))
             values += read_table(value).values()
-        elif kind is SimpleNamespace or kind.__module__ in modules:
-            values.append(getattr(value, "__dict__", None))
-    return list(saved.values())
+        elif kind is SimpleNamespace or get_home_name(kind) in homes:
+            values.append(read_namespace(value))
 
 
 def _exchange_items(container: list[Any] | set[Any], items: list[Any]) -> None:

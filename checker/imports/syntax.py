@@ -1,63 +1,123 @@
-"""Reads from a module's source what it imports, which files it names, and whether it changes other modules."""
+"""Reads from a module's source what it imports, and which statements run when it is imported."""
 
 from __future__ import annotations
 
 import ast
 import re
 import warnings
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import suppress
 from importlib.util import resolve_name
+from itertools import accumulate
+from typing import NamedTuple
 
-READING_CALL = re.compile(r"open|read(_\w+)?|load(txt|_\w+)?|exists|is_?file|connect")
+IMPORTING_CALLS = ("import_module", "__import__")
+Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 
-def parse(source: bytes | None) -> ast.Module:
+class Statement(NamedTuple):
+    """Code whose result a module keeps: an assigned expression, an import, a function, or any other statement."""
+
+    node: ast.AST
+    owner: str = ""
+    """The class in whose body it stands, if any."""
+    name: str | None = None
+    """The variable that it assigns, if nothing else does."""
+    origin: str | None = None
+    """For an import, the absolute name of what it imports."""
+
+    @property
+    def variable(self) -> str:
+        """The name within the module, such as "Mine.slack"."""
+        return f"{self.owner}.{self.name}".lstrip(".")
+
+    def describe(self) -> str:
+        """Return a text that changes with the statement, except with its layout and the body of a function."""
+        return f"{self.variable} {self.origin or isinstance(self.node, Function) or ast.dump(self.node)}"
+
+
+def parse(source: bytes) -> ast.Module:
     """Return the syntax tree, or an empty one if the source has errors."""
     with suppress(SyntaxError, ValueError), warnings.catch_warnings(action="ignore"):
-        return ast.parse(source or b"")
+        return ast.parse(source)
     return ast.Module([], [])
 
 
-def list_imports(tree: ast.Module, package: str | None) -> Iterator[tuple[str, str]]:
+def list_imports(tree: ast.AST, package: str | None) -> Iterator[tuple[str, str]]:
     """Yield the variable and the absolute name of each import, such as ("b", "a.b") for `from a import b`."""
     for node in ast.walk(tree):
         if isinstance(node, ast.Import):
-            for alias in node.names:
-                top = alias.name.partition(".")[0]
-                yield from ((alias.asname or top, name) for name in (top, alias.name))
+            yield from ((alias.asname or alias.name.partition(".")[0], alias.name) for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
             with suppress(ImportError):
                 base = resolve_name("." * node.level + (node.module or ""), package)
                 yield from ((alias.asname or alias.name, f"{base}.{alias.name}") for alias in node.names)
 
 
-def list_changed_variables(node: ast.AST) -> Iterator[tuple[str, bool]]:
-    """Yield the variables that code outside functions changes: ("a", True) for `a.b = 1`, ("a", False) for `a.f()`."""
-    is_assigned = isinstance(node, ast.Attribute | ast.Subscript) and isinstance(node.ctx, ast.Store)
-    if is_assigned or (isinstance(node, ast.Expr) and isinstance(node.value, ast.Call)):
-        yield re.split(r"\W", ast.unparse(node))[0], is_assigned
-    is_main_block = isinstance(node, ast.If) and "__main__" in ast.unparse(node.test)
-    if not is_main_block and not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
+def list_imported_names(tree: ast.Module, package: str | None) -> list[str]:
+    """Return the absolute names that a source imports, each after its packages. "*" stands for a computed name."""
+    names = [name for _, name in list_imports(tree, package)]
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Call) and getattr(node.func, "attr", getattr(node.func, "id", "")) in IMPORTING_CALLS:
+            argument = node.args[0].value if node.args and isinstance(node.args[0], ast.Constant) else None
+            names.append(argument if isinstance(argument, str) and not argument.startswith(".") else "*")
+    return list(dict.fromkeys(prefix for name in names for prefix in list_prefixes(name)))
+
+
+def list_prefixes(name: str) -> list[str]:
+    """Return "a", "a.b" and "a.b.c" for "a.b.c"."""
+    return list(accumulate(name.split("."), "{}.{}".format))
+
+
+def list_statements(block: ast.Module | ast.ClassDef, package: str | None, owner: str = "") -> Iterator[Statement]:
+    """Yield the statements of a module and of its classes, except those that only a script or a type checker runs."""
+    body = [node for node in block.body if not _is_skipped(node)]
+    counts = Counter(name for node in body for name in _list_assigned(node))
+
+    def make(node: ast.AST, name: str, origin: str | None = None) -> Statement:
+        return Statement(node, owner, name if counts[name] == 1 or name == "*" else None, origin)
+
+    for node in body:
+        match node:
+            case ast.Assign([ast.Name(name)], value) | ast.AnnAssign(ast.Name(name), _, ast.expr() as value):
+                yield make(value, name)
+            case ast.Import() | ast.ImportFrom():
+                yield from (make(node, name, origin) for name, origin in list_imports(node, package))
+            case ast.ClassDef(name):
+                yield Statement(_join(*node.bases, *node.decorator_list), owner)
+                yield from list_statements(node, package, f"{owner}.{name}".lstrip("."))
+            case ast.FunctionDef(name) | ast.AsyncFunctionDef(name):
+                defaults = filter(None, (*node.args.defaults, *node.args.kw_defaults))
+                yield Statement(_join(*defaults, *node.decorator_list), owner)
+                yield make(node, name)
+            case _:
+                yield Statement(node, owner)
+
+
+def keeps_results(function: Function) -> bool:
+    """Return whether a function may keep what it has computed once, in a cache or in a global."""
+    is_cached = any("cache" in ast.unparse(decorator) for decorator in function.decorator_list)
+    return is_cached or any(isinstance(node, ast.Global) for node in ast.walk(function))
+
+
+def _join(*parts: ast.expr) -> ast.expr:
+    return ast.fix_missing_locations(ast.Tuple(list(parts), ast.Load()))
+
+
+def _is_skipped(node: ast.stmt) -> bool:
+    test = ast.unparse(node.test) if isinstance(node, ast.If) and not node.orelse else ""
+    return test == "__name__ == '__main__'" or test in ("TYPE_CHECKING", "typing.TYPE_CHECKING")
+
+
+def _list_assigned(node: ast.AST) -> Iterator[str]:
+    """Yield the variables that a statement binds or deletes, or in which it assigns an item."""
+    if isinstance(node, Function | ast.ClassDef):
+        yield node.name
+    elif isinstance(node, ast.alias):
+        yield node.asname or node.name.partition(".")[0]
+    elif isinstance(node, ast.Name | ast.Subscript) and not isinstance(node.ctx, ast.Load):
+        yield re.split(r"\W", ast.unparse(node))[0]
+    else:
         for child in ast.iter_child_nodes(node):
-            yield from list_changed_variables(child)
-
-
-def list_reading_calls(tree: ast.Module) -> list[ast.AST]:
-    """Return the calls whose names suggest that they read a file."""
-    calls = (node for node in ast.walk(tree) if isinstance(node, ast.Call))
-    named = (call for call in calls if READING_CALL.fullmatch(getattr(call.func, "attr", getattr(call.func, "id", ""))))
-    return [call for call in named if not re.search(r"'[wax][bt+]*'", ast.unparse(call))]
-
-
-def list_file_names(tree: ast.Module) -> Iterator[str]:
-    """Yield the file names in the reading calls, and in the values of their variables; ".json" for f"{x}.json"."""
-    parts = list_reading_calls(tree)
-    assignments = (node for node in ast.walk(tree) if parts and isinstance(node, ast.Assign))
-    values = {ast.unparse(node.targets[0]): node.value for node in assignments}
-    for part in parts:  # the list grows
-        for node in ast.walk(part):
-            if isinstance(node, ast.Name) and node.id in values:
-                parts.append(values.pop(node.id))
-            elif isinstance(node, ast.Constant) and re.fullmatch(r"[\w./ -]{0,200}\.[A-Za-z]\w*", str(node.value)):
-                yield str(node.value)
+            yield from _list_assigned(child)

@@ -94,7 +94,7 @@ def _find_by_name(spec: str) -> Any:
 def _import_file(path: Path) -> ModuleType:
     """Import a file for good. A node is part of an application, and shares the modules that this has imported."""
     try:
-        path.read_bytes()
+        path.open("rb").close()
     except OSError as error:
         raise SetupError(f"cannot read {path}: {error.strerror}") from None
     if path.suffix != ".py":

@@ -27,6 +27,7 @@ from functools import cached_property, lru_cache, partial
 from types import CodeType, FunctionType, MethodType, ModuleType, NoneType
 from typing import Any
 
+from precede.checker.imports.namespaces import is_module, look_up, read_namespace
 from precede.checker.imports.records import RECORDS
 from precede.models import Message, Model, Packet, Signal, Step
 from precede.models.introspection import ANNOTATION_FUNCTIONS, read_global
@@ -67,9 +68,9 @@ class CodeWalk:
         """Yield the statements that create the global lists, dicts and sets. Their contents may be those of a cache."""
         if not self._tables:
             return
-        imported = (module for module in list(sys.modules.values()) if isinstance(module, ModuleType))
+        imported = filter(is_module, list(sys.modules.values()))
         for module in dict.fromkeys((*imported, *RECORDS)):
-            variables = vars(module) if self._is_own(vars(module).get("__name__")) else {}
+            variables = read_namespace(module) if self._is_own(look_up(module, "__name__")) else {}
             names = {name for name, table in self._tables if variables.get(name) is table}
             if names:
                 yield from self._sources.list_assignments(module, names)
@@ -84,7 +85,7 @@ class CodeWalk:
             return True
         if package in sys.stdlib_module_names:
             return False
-        file = getattr(sys.modules.get(module_name), "__file__", None) or ""
+        file = look_up(sys.modules.get(module_name), "__file__") or ""
         return not any(folder in file for folder in _LIBRARY_FOLDERS)
 
     def _is_own_object(self, value: Any) -> bool:

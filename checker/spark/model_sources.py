@@ -7,27 +7,40 @@ that stands for the root, so their paths relative to each other and to the worki
 
 from __future__ import annotations
 
+import json
 import os
 import pickle
+import subprocess
 import sys
 import uuid
 from collections.abc import Iterator, Sequence
 from contextlib import chdir, contextmanager, nullcontext, suppress
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.code.reach import is_user_module
 from precede.checker.core.job_scope import job_scope
 from precede.checker.core.loading import LoadedModel, load_model
+from precede.checker.core.loading.named_files import list_used_modules
 from precede.checker.core.loading.user_files import record_user_files
 from precede.checker.core.property_records import INTEGRITY
+from precede.checker.imports.dependencies import list_closure
+from precede.checker.imports.namespaces import get_home_name
+from precede.checker.imports.places import belongs_to_user, get_place
+from precede.checker.imports.records import find_record
 from precede.checker.imports.scope import enter_scope
 from precede.checker.support.errors import EnvironmentProblem, PrecedeError
 from . import internals, worker_setup
 
 MODEL_FOLDER = "precede-model"
 MAX_TRIED_STATES = 500
+_PACK = """
+import json, pathlib, sys
+sys.path[:], archive, *model = json.load(sys.stdin)
+from precede.checker.spark import model_sources, worker_setup
+pathlib.Path(archive).write_bytes(worker_setup.pack(model_sources._list_read_files(*model)))
+"""
 
 
 class PackedFile(NamedTuple):
@@ -87,7 +100,7 @@ def pack_model(
     """
     try:
         if isinstance(given, str | Path):
-            archive = worker_setup.pack(_list_read_files(loaded.name, *choices)) if is_remote else None
+            archive = _pack_in_child(loaded.name, *choices) if is_remote else None
             reference = os.path.relpath(os.path.realpath(loaded.name)) if is_remote else loaded.name
             search_path = tuple(os.path.abspath(entry) for entry in sys.path if entry)
             return PackedFile(name, reference, os.getcwd(), search_path, archive, uuid.uuid4())
@@ -109,6 +122,22 @@ def _drop_root(path: Path) -> str:
     return path.relative_to(path.anchor).as_posix()
 
 
+def _pack_in_child(reference: str, readings: Sequence[str], settings: Sequence[str]) -> bytes:
+    """Return the archive of the files that a model reads. Raises OSError.
+
+    A new process imports them all, as a worker will. And if this one closed a data file, it would lose its locks on it.
+    """
+    with TemporaryDirectory() as folder:
+        archive = Path(folder, "archive")
+        request = json.dumps([sys.path, str(archive), reference, list(readings), list(settings)])
+        child = subprocess.run(
+            [sys.executable, "-c", _PACK], input=request, capture_output=True, text=True, errors="replace"
+        )
+        if child.returncode:
+            raise OSError(child.stderr.strip().rpartition("\n")[2] or "the process that packs its files has ended")
+        return archive.read_bytes()
+
+
 def _list_read_files(reference: str, readings: Sequence[str], settings: Sequence[str]) -> dict[str, Path]:
     """Return the files that a model reads while it is loaded and called, by their paths in the archive."""
     from precede.checker.core.model_calls import ModelCalls
@@ -124,14 +153,16 @@ def _list_read_files(reference: str, readings: Sequence[str], settings: Sequence
 
 
 def _list_user_modules(loaded: LoadedModel) -> dict[str, Path]:
-    """Return the source files of the user's imported modules, by their paths relative to `sys.path`."""
-    files = {}
+    """Return the source files of the user's modules that a model imports, by their paths relative to `sys.path`."""
     with enter_scope(loaded.scope):
-        modules = sys.modules.copy()
-    for name, module in modules.items():
-        namespace = getattr(module, "__dict__", {})
-        file = Path(namespace.get("__file__") or "")
-        is_importable = getattr(namespace.get("__spec__"), "has_location", False) and name != "__main__"
-        if is_importable and is_user_module(name, loaded.model) and file.suffix == ".py" and file.is_file():
-            files[name.replace(".", "/") + ("/__init__.py" if "__path__" in namespace else ".py")] = file
+        used = list_used_modules(loaded.model)
+        modules = list_closure(filter(belongs_to_user, used))
+        computes_names = any("*" in find_record(module).imports for module in modules)
+        if computes_names or "__main__" in map(get_home_name, used):  # then it may need any
+            modules = list(filter(belongs_to_user, sys.modules.copy().values()))
+    files = {}
+    for module in modules:
+        name, file = get_home_name(module), Path(get_place(module))
+        if name != "__main__" and file.suffix == ".py" and file.is_file():
+            files[name.replace(".", "/") + ("/__init__.py" if file.stem == "__init__" else ".py")] = file
     return files

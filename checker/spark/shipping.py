@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, cast
 from weakref import WeakSet
 
+from precede.checker.imports.namespaces import look_up
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import temporary_folder
 from . import internals, worker_setup
@@ -155,7 +156,7 @@ def pack_code() -> Archive:
     """Return the archive of the `PACKAGES`. Raises EnvironmentProblem."""
     files = {name: file for package in (*PACKAGES, *MAPPED_PACKAGES) for name, file in _list_files(package)}
     # Without the bytecode of the modules that the job has imported, each worker would take seconds to compile them.
-    imported = {getattr(module, "__dict__", {}).get("__file__") for module in sys.modules.copy().values()}
+    imported = {look_up(module, "__file__") for module in sys.modules.copy().values()}
     for name, file in list(files.items()):
         if str(file) in imported and os.path.isfile(bytecode := cache_from_source(str(file))):
             files[f"{name.rpartition('/')[0]}/__pycache__/{Path(bytecode).name}"] = Path(bytecode)

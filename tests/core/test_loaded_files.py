@@ -20,6 +20,8 @@ from precede.checker.runtime import algorithms
 CLOCKS = (Path(__file__).parents[1] / "cases/edits/clocks.py").read_text()
 THRIFTY = CLOCKS.replace("dict(state)", "{k: n * (k == message.sender) for k, n in state.items()}")
 CHILD = "from counts import Clocks\nclass Mine(Clocks):\n    pass\n"
+ANEW = "importing {} anew, without your settings, since your import is outdated"
+RELOAD = "call importlib.reload(settings) and set it again"
 
 
 @pytest.fixture
@@ -194,15 +196,122 @@ def test_a_value_that_the_caller_has_set_counts(notebook):
 
 
 @pytest.mark.every_change
-def test_an_edit_that_would_drop_a_setting_is_refused_until_the_module_is_reloaded(notebook):
+def test_an_edited_module_is_imported_anew_and_named_until_it_is_reloaded(notebook, caplog):
     write({"settings.py": "STRICT = 1", "mine.py": tuned("import settings", strict="settings.STRICT")})
     settings = importlib.import_module("settings")
+    assert precede.check("mine.py", sends=2).import_notes == []
     settings.STRICT = 0
-    write({"settings.py": "STRICT = 2"})
-    with pytest.raises(precede.PrecedeError, match=r"your setting of settings.STRICT: call importlib.reload\(sett"):
-        verdict("mine.py")
+    write({"settings.py": "STRICT = True"})
+    result = precede.check("mine.py", sends=2)
+    assert result.holds and f"note: {ANEW.format('settings')}" in result
+    assert result.json["restrictions"] == [ANEW.format("settings")]
+    assert [message.split(": ")[-1] for message in caplog.messages] == [RELOAD]
     importlib.reload(settings).STRICT = 0
+    result = precede.check("mine.py", sends=2)
+    assert (result.verdict, result.import_notes) == ("violated", [])
+
+
+@pytest.mark.every_change
+@pytest.mark.parametrize("writes_bytecode", [False, True], ids=["source", "bytecode"])
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ("STRICT = 1", "STRICT = 0"),
+        ("def f(): return 1\nSTRICT = f()", "def f(): return 0\nSTRICT = f()"),
+        ("STRICT = sum([1])", "STRICT = sum([0])"),
+        ("class A:\n class B: n = 1\nSTRICT = A.B.n", "class A:\n class B: n = 0\nSTRICT = A.B.n"),
+    ],
+    ids=["constant", "function", "computed", "nested"],
+)
+def test_the_first_check_after_an_edit_is_about_the_file(notebook, monkeypatch, before, after, writes_bytecode):
+    monkeypatch.setattr(sys, "dont_write_bytecode", not writes_bytecode)
+    write({"settings.py": before, "mine.py": IMPORTS["a name"][1]})
+    importlib.import_module("mine")
+    write({"settings.py": after})
+    result = precede.check("mine.py", sends=2)
+    assert (result.verdict, result.import_notes) == ("violated", [ANEW.format("settings, mine")])
+
+
+@pytest.mark.every_change
+@pytest.mark.parametrize(
+    "top",
+    [
+        "import os; STRICT = int(os.environ.get('LEVEL', 1))",
+        "from os import getenv; STRICT = getenv('LEVEL', '1') == '1'",
+        "import os\ndef read(name): return int(os.environ.get(name, 1))\nSTRICT = read('LEVEL')",
+    ],
+    ids=["environ", "getenv", "function"],
+)
+def test_an_import_from_before_a_change_of_the_environment_is_outdated(notebook, monkeypatch, top):
+    write({"mine.py": tuned(top)})
+    mine = importlib.import_module("mine")
+    monkeypatch.setenv("LEVEL", "0")
     assert verdict("mine.py") == "violated"
+    passed = precede.check(mine.Clocks, sends=2)
+    assert passed.holds and "your import of mine, which may be older than the environment variable LEVEL" in passed
+
+
+@pytest.mark.every_change
+def test_a_setting_counts_although_its_default_comes_from_the_environment(notebook, monkeypatch):
+    write({"mine.py": tuned("import os; STRICT = int(os.environ.get('LEVEL', 1))")})
+    monkeypatch.setenv("LEVEL", "01")
+    mine = importlib.import_module("mine")
+    assert [verdict("mine.py") for mine.STRICT in (0, 1, 0)] == ["violated", "holds", "violated"]
+
+
+@pytest.mark.every_change
+@pytest.mark.parametrize(
+    "top",
+    [
+        "import settings; STRICT = settings.STRICT",
+        "import settings; STRICT = bool(settings.STRICT * 2)",
+        "import settings; STRICT = settings.get()",
+        "from settings import *",
+    ],
+    ids=["attribute", "derived", "function", "star"],
+)
+def test_each_result_says_that_an_import_has_copied_a_value_before_it_was_set(notebook, top):
+    write({"settings.py": "STRICT = 1\ndef get(): return STRICT", "mine.py": tuned(top)})
+    mine = importlib.import_module("mine")
+    assert precede.check("mine.py", sends=2).import_notes == []
+    sys.modules["settings"].STRICT = 0
+    note = "note: taking your import of mine, which may be older than your setting of settings.STRICT"
+    for result in (precede.check("mine.py", sends=2), precede.check(mine.Clocks, sends=2), precede.simulate("mine.py")):
+        assert note in str(result)
+
+
+@pytest.mark.every_change
+def test_what_a_file_puts_into_the_environment_does_not_outlive_its_job(notebook):
+    top = "import os; STRICT = int(os.environ.setdefault('LEVEL', open('.env').read()))"
+    for level, expected in (("1", "holds"), ("0", "violated")):
+        write({"mine.py": tuned(top), ".env": level})
+        assert verdict("mine.py") == expected and "LEVEL" not in os.environ
+
+
+ONLY_ONCE = "import json, sys\nassert not hasattr(json, 'mark')\njson.mark = STRICT = int(open('level').read())"
+
+
+@pytest.mark.every_change
+def test_a_module_that_runs_only_once_is_taken_from_the_last_job_while_its_inputs_last(notebook, request):
+    request.addfinalizer(lambda: delattr(sys.modules["json"], "mark"))
+    write({"settings.py": ONLY_ONCE, "level": "1", "mine.py": IMPORTS["a name"][1]})
+    assert precede.check("mine.py", sends=2).import_notes == []
+    write({"mine.py": tuned("from settings import STRICT", strict="not STRICT")})
+    result = precede.check("mine.py", sends=2)
+    assert result.verdict == "violated" and "taking settings from an earlier job" in result
+    write({"level": "0"})
+    with pytest.raises(precede.PrecedeError, match="AssertionError"):
+        verdict("mine.py")
+
+
+def test_a_module_that_writes_a_file_is_not_run_again_for_its_data(notebook, caplog):
+    text = "STRICT = int(open('level').read())\nLOG = open('log', 'w')"
+    write({"settings.py": text, "level": "1", "mine.py": IMPORTS["a name"][1]})
+    with importlib.import_module("settings").LOG as log:
+        log.write("kept")
+    write({"level": "0"})
+    assert "your import of settings, which may be older than level" in precede.check("mine.py", sends=2)
+    assert Path("log").read_text() == "kept" and len(caplog.messages) == 1
 
 
 @pytest.mark.every_change
@@ -301,15 +410,6 @@ def test_an_edit_counts_after_the_caller_has_unloaded_the_module(notebook, impor
     assert verdict("mine.py") == "violated"
 
 
-@pytest.mark.parametrize("table", ["numpy.ones((2, 2)).T", "[[1]]; T += [{0: T} for _ in range(100)]"])
-def test_a_setting_is_seen_in_arrays_and_cycles(notebook, table):
-    write({"mine.py": tuned(f"import numpy; T = {table}", strict="bool(T[0][0])")})
-    importlib.import_module("mine").T[0][0] = 0
-    write({"mine.py": Path("mine.py").read_text() + "EDITED = True"})
-    with pytest.raises(precede.PrecedeError, match=r"setting of mine\.T"):
-        verdict("mine.py")
-
-
 def test_a_reload_that_reads_the_environment_reaches_the_importers(notebook, monkeypatch):
     write({"settings.py": "import os; STRICT = 'LAX' not in os.environ", "mine.py": IMPORTS["a name"][1]})
     importlib.import_module("mine")
@@ -321,15 +421,6 @@ def test_a_reload_that_reads_the_environment_reaches_the_importers(notebook, mon
 def test_a_script_in_a_package_gets_its_neighbour(notebook):
     write({"counts.py": CLOCKS, "v2/__init__.py": "", "v2/counts.py": THRIFTY, "v2/mine.py": CHILD})
     assert verdict("v2/mine.py") == "violated"
-
-
-def test_an_edit_of_a_nested_class_is_not_taken_for_no_change(notebook):
-    text = tuned("TAG = 0\nclass A:\n    class B: strict = 1", strict="A.B.strict")
-    write({"mine.py": text})
-    importlib.import_module("mine").TAG = 1
-    write({"mine.py": text.replace("strict = 1", "strict = 0")})
-    with pytest.raises(precede.PrecedeError, match=r"setting of mine\.TAG"):
-        verdict("mine.py")
 
 
 def test_a_node_keeps_what_its_file_assigns(notebook):
@@ -345,4 +436,21 @@ def test_an_ablation_keeps_the_settings_and_leaves_no_variant(notebook):
     precede.ablate("mine.py", sends=2)
     assert type(load_model("mine.py").model).__module__ == "mine"
     importlib.import_module("mine").STRICT = 1
+    assert [step["needed_for"] for step in precede.ablate("mine.py", sends=2).json["labels"]] == [[]]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("top", "place"),
+    [
+        ("TABLE = {0: 0}", "TABLE[0]"),
+        ("import numpy; TABLE = numpy.zeros((2, 2)).T", "TABLE[0][0]"),
+        ("class Box: pass\nBOX = Box(); BOX.strict = 0", "BOX.strict"),
+        ("class A:\n class B: strict = 0", "A.B.strict"),
+    ],
+    ids=["dict", "array", "object", "class"],
+)
+def test_an_ablation_keeps_a_setting_inside_a_value(notebook, top, place):
+    write({"mine.py": tuned(top, inside="len(state)  # s1\n        pass", strict=f"bool({place})")})
+    exec(f"import mine; mine.{place} = 1")
     assert [step["needed_for"] for step in precede.ablate("mine.py", sends=2).json["labels"]] == [[]]

@@ -7,11 +7,11 @@ dataclass may still be used like one, and `identity` then treats it as immutable
 from __future__ import annotations
 
 import dis
-import inspect
 import sys
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
+from precede.checker.imports.namespaces import get_home_name, is_class
 from precede.checker.imports.records import RECORDS, find_home
 from precede.models.attribute_uses import nested_code as nested_code
 from precede.models.attribute_uses import reachable_code
@@ -49,8 +49,8 @@ def _list_possible_users(cls: type) -> list[Any]:
     for module in [*sys.modules.values(), *RECORDS]:
         values = [*vars(module).values()] if type(module) is ModuleType else []
         if module in defining_modules or not class_and_module.isdisjoint(map(id, values)):
-            defined = (value for value in values if isinstance(value, type) or inspect.isfunction(value))
-            users += [value for value in defined if value.__module__ == module.__name__]
+            defined = (value for value in values if is_class(value) or type(value) is FunctionType)
+            users += [value for value in defined if value.__module__ == get_home_name(module)]
     return users
 
 

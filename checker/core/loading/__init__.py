@@ -18,6 +18,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
+from precede.checker.imports.namespaces import is_class
 from precede.checker.imports.records import find_home
 from precede.checker.imports.scope import Scope, enter_scope
 from precede.checker.support.errors import SpecificationError, UsageError
@@ -34,7 +35,7 @@ from ..property_records import SYNONYMS
 from .inherited_steps import InheritedStep
 from .labels import ModuleLabels, instrument
 from .model_options import select_readings, select_settings
-from .named_files import attach_scope, find_scope, run_file
+from .named_files import attach_scope, find_scope, note_older_imports, run_file
 from .prints import redirect_stdout_to_stderr, user_code_lock
 from .suggestions import suggest_model
 from .user_code import execute_module, format_exception, format_names, raise_if_stop
@@ -147,6 +148,8 @@ def _load_object(model: type[Model] | Model, readings: Sequence[str], settings: 
     if not issubclass(cls, Model):
         raise UsageError(_not_a_model_message(cls.__name__))
     name = _class_spec(cls)
+    if not find_scope(model):
+        note_older_imports(model)
     _check_class(cls, name)
     if not isinstance(model, type):
         if readings or settings:
@@ -195,7 +198,7 @@ def _instrument_module(origin: ModuleType) -> tuple[ModuleType, ModuleLabels | N
 
 
 def _list_own_classes(module: ModuleType, base: type) -> list[str]:
-    own = {n: v for n, v in vars(module).items() if isinstance(v, type) and v.__module__ == module.__name__}
+    own = {n: v for n, v in vars(module).items() if is_class(v) and v.__module__ == module.__name__}
     return [name for name, cls in own.items() if issubclass(cls, base)]
 
 

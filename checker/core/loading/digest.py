@@ -14,10 +14,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import fields
 from functools import lru_cache
 from pathlib import Path
-from types import ModuleType
+from types import FunctionType, MethodType
 from typing import Any
 
 from precede import models
+from precede.checker.imports.namespaces import is_class, is_module, read_namespace
 from precede.checker.imports.records import RECORDS, find_home
 from precede.checker.support.files import normalize_line_ends
 from precede.models import Model
@@ -214,16 +215,20 @@ def _class_namespaces(model: Model) -> Iterator[Mapping[str, Any]]:
 
 def _method_globals(cls: type) -> Iterator[Mapping[str, Any]]:
     for base in cls.__mro__:
-        yield from (value.__globals__ for value in vars(base).values() if hasattr(value, "__globals__"))
+        yield from (value.__globals__ for value in vars(base).values() if _is_function(value))
+
+
+def _is_function(value: object) -> bool:
+    return type(value.__func__ if type(value) is MethodType else value) is FunctionType
 
 
 def _referenced_namespaces(namespace: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
     for value in list(namespace.values()):
-        if isinstance(value, ModuleType):
-            yield vars(value)
-        elif isinstance(value, type):
+        if is_module(value):
+            yield read_namespace(value)
+        elif is_class(value):
             yield from _method_globals(value)
-        elif hasattr(value, "__globals__"):
+        elif _is_function(value):
             yield value.__globals__
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dis
 import os
 import sys
 import traceback
@@ -13,7 +14,10 @@ from types import CodeType, ModuleType
 from typing import Any
 
 from precede.checker.imports.files import import_file
-from precede.checker.imports.records import RECORDS
+from precede.checker.imports.namespaces import get_home_name, is_class, read_namespace
+from precede.checker.imports.outdated import note_assumptions
+from precede.checker.imports.places import belongs_to_user
+from precede.checker.imports.records import RECORDS, seems_imported_as_created
 from precede.checker.imports.scope import OutdatedModule, Scope, compile_source, job_scopes, switch_scope
 from precede.checker.support.errors import SpecificationError, UsageError
 from precede.checker.support.hooks import before_first_file
@@ -21,7 +25,7 @@ from precede.checker.support.job_caches import around_each_job
 from ..code.bytecode import get_code, nested_code, original_code, restore_code
 from ..code.reach import NamedCode, is_user_module
 from .labels import ModuleLabels, instrument
-from .prints import redirect_stdout_to_stderr
+from .prints import redirect_stdout_to_stderr, user_code_lock
 from .user_code import error_line, format_exception, raise_if_stop
 
 _model_scopes: dict[int, Scope] = {}
@@ -56,6 +60,7 @@ def run_file(path: Path, companions: Sequence[object] = ()) -> UserFile:
     `companions` exchange values with its code: the model for the file of a property, and the functions that were given
     as properties for the file of a model.
     """
+    seems_imported_as_created(path.resolve())  # reading the file destroys the evidence, so it is taken now
     _require_python(path)
     while before_first_file:  # the command line has left callbacks here, to run once before any user code
         before_first_file.pop()(path)
@@ -78,7 +83,7 @@ def run_file(path: Path, companions: Sequence[object] = ()) -> UserFile:
         if scopes is not None:
             scopes.append(scope)
             switch_scope(scope)
-    return UserFile(RECORDS[module].source or b"", module, labels, scope)
+    return UserFile(RECORDS[module].source, module, labels, scope)
 
 
 def _find_folder(scope: Scope) -> Path | None:
@@ -126,8 +131,26 @@ def _list_identities(objects: Sequence[object]) -> list[Any]:
 
 
 def _is_of_user(value: object) -> bool:
-    module = sys.modules.get(value.__module__) if isinstance(value, type) else value
-    return isinstance(module, ModuleType) and module in RECORDS
+    module = sys.modules.get(value.__module__) if is_class(value) else value
+    return belongs_to_user(module)
+
+
+def list_used_modules(model: object) -> list[ModuleType]:
+    """Return the imported modules whose classes, functions or variables the code of a model uses."""
+    code = _UserCode([model])
+    instructions = (instruction for part in code.list_code() for instruction in dis.get_instructions(part))
+    names = {instruction.argval for instruction in instructions if instruction.opname == "IMPORT_NAME"}
+    names.update(map(get_home_name, (*code.values, *(model if is_class(model) else type(model)).__mro__)))
+    return [sys.modules[name] for name in sorted(names) if name in sys.modules]
+
+
+def note_older_imports(model: object) -> None:
+    """Say in the result if a model that the caller has passed may rest on an import from before a change."""
+    modules = filter(belongs_to_user, list_used_modules(model))
+    # A script or a test imports more than the model needs.
+    used = [one for one in modules if get_home_name(one) != "__main__" and "@pytest_ar" not in read_namespace(one)]
+    with user_code_lock:
+        note_assumptions(used)
 
 
 def _compile_with_marks(source: bytes, module: ModuleType) -> CodeType:
@@ -138,7 +161,7 @@ def _compile_with_marks(source: bytes, module: ModuleType) -> CodeType:
 
 def _find_labels(module: ModuleType, scope: Scope) -> ModuleLabels:
     """Return the labels of a module. If it was imported without them, its functions get them within the scope."""
-    source, namespace = RECORDS[module].source or b"", vars(module)
+    source, namespace = RECORDS[module].source, vars(module)
     marked, labels = instrument(source.decode("utf-8-sig"), module.__file__ or "")
     if "__marks__" in namespace or not labels.statements:
         return replace(labels, marks=namespace.get("__marks__", labels.marks))

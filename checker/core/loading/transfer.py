@@ -21,6 +21,7 @@ from typing import Any, NamedTuple
 
 import cloudpickle
 
+from precede.checker.imports.namespaces import read_namespace
 from precede.checker.imports.scope import enter_scope, switch_scope
 from precede.checker.support.pickling import DeferredValues
 from ..code.reach import CACHED_FUNCTION, is_standard_module, is_user_module
@@ -92,7 +93,7 @@ def _dump_by_value(value: Any, model: object, reachable: list[Any]) -> bytes:
     imported = {part.__name__: part for part in reachable if isinstance(part, ModuleType)}
     defining = {getattr(part, "__module__", "") for part in reachable if isinstance(part, type | FunctionType)}
     loaded = sys.modules.copy()
-    instrumented = {name for name, module in loaded.items() if "__marks__" in getattr(module, "__dict__", ())}
+    instrumented = {name for name, module in loaded.items() if "__marks__" in read_namespace(module)}
     copied_names = {
         name for name in {*imported, *defining, *instrumented} if name in loaded and _is_copied(name, model)
     }

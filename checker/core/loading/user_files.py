@@ -19,6 +19,7 @@ from typing import Any
 
 from precede import checker, models
 from precede.checker.imports.records import Record, on_use
+from precede.checker.support.foreign_files import hash_files
 from precede.models import Model
 from precede.models.references import split_file_reference
 from ..code.reach import is_checker_module
@@ -57,7 +58,7 @@ class UserFiles:
             return "the folder has no record of your files"
         if stored.get("named") != self.named or stored.get("objects"):
             return "another model or property is named"
-        now = {path: _hash_file(path) for path in files} | self.hashes
+        now = hash_files(files.keys() - self.hashes.keys()) | self.hashes
         changed = sorted(printable(path) for path in now if now[path] != files.get(path))
         return f"{format_names(changed)} changed" if changed else None
 
@@ -92,8 +93,9 @@ def record_user_files(given: Iterable[object]) -> Iterator[UserFiles]:
 def _note_module(module: Record) -> None:
     for record in _active.copy():
         for file in (module.file, *module.data) if record.named else ():
-            if not str(file).startswith(SYSTEM_FOLDERS) and file.is_file():
-                record.hashes.setdefault(_make_relative(str(file)), _hash_file(str(file)))
+            path = _make_relative(str(file))
+            if path not in record.hashes and not str(file).startswith(SYSTEM_FOLDERS) and file.is_file():
+                record.hashes[path] = _hash_file(path)
 
 
 on_use.append(_note_module)
@@ -144,7 +146,10 @@ def _make_relative(path: str) -> str:
 
 
 def _hash_file(path: str) -> str | None:
-    if os.path.isfile(path):  # reading a pipe would take its data away
-        with suppress(OSError), open(path, "rb") as file:
-            return hashlib.file_digest(file, "sha256").hexdigest()
+    if not os.path.isfile(path):  # reading a pipe would take its data away
+        return None
+    if not path.endswith(".py"):
+        return hash_files([path])[path]
+    with suppress(OSError), open(path, "rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()
     return None

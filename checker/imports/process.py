@@ -1,0 +1,90 @@
+"""What the operating system knows of this process and of files. It stands in for a record of the caller's past."""
+
+from __future__ import annotations
+
+import os
+import struct
+import sys
+import time
+from collections.abc import Mapping
+from contextlib import suppress
+from functools import cache
+from pathlib import Path
+from typing import NamedTuple
+
+CLOCK_TICK = 0.02
+"""The precision of the start time of a process, in seconds."""
+MAX_WRITING_SECONDS = 0.1
+AT_FDCWD, STATX_BTIME = -100, 0x800
+
+
+class Moment(NamedTuple):
+    """A time, in seconds since the epoch, with the environment variables of that time."""
+
+    time: float
+    environment: Mapping[str, str]
+
+
+def take_moment() -> Moment:
+    """Return the present moment."""
+    return Moment(time.time(), dict(os.environ))
+
+
+@cache
+def find_start() -> Moment:
+    """Return the moment at which Python started, which in a forked process is the start of its parent."""
+    with suppress(Exception):  # a browser has no psutil
+        import psutil
+
+        process = psutil.Process()
+        with suppress(psutil.Error):
+            while (parent := process.parent()) and parent.cmdline() == process.cmdline():
+                process = parent
+        started = process.create_time()
+        if sys.platform == "linux":  # there psutil counts from a boot time in whole seconds
+            started += time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) - psutil.boot_time()
+        return Moment(started + CLOCK_TICK, process.environ())
+    return Moment(0, dict(os.environ))
+
+
+def read_change_time(file: Path) -> float:
+    """Return when a file was last changed, even if its time of modification was set back; 0 if it is missing."""
+    with suppress(OSError):
+        status = file.stat()
+        return max(status.st_ctime, status.st_mtime) if sys.platform == "win32" else status.st_ctime
+    return 0
+
+
+def is_new_and_read(file: Path) -> bool:
+    """Return whether a file has not been changed since it was created, and was read afterwards, as by an import.
+
+    An editor that replaces a file creates it too, so this is no proof. Ask before precede itself reads the file.
+    """
+    with suppress(OSError):
+        status = file.stat()
+        changed = read_change_time(file)
+        return status.st_atime >= changed and changed - _read_birth_time(file, status) < MAX_WRITING_SECONDS
+    return False
+
+
+def _read_birth_time(file: Path, status: os.stat_result) -> float:
+    """Return when a file was created; 0 if that is not known. On Linux, only the C library's `statx` tells."""
+    if sys.platform != "linux":
+        return float(getattr(status, "st_birthtime", 0))
+    with suppress(ImportError, AttributeError, OSError):
+        import ctypes
+
+        record = ctypes.create_string_buffer(256)
+        if ctypes.CDLL(None).statx(AT_FDCWD, os.fsencode(file), 0, STATX_BTIME, record) == 0:
+            mask, seconds, nanoseconds = struct.unpack_from("I76xqI", record)
+            return float(seconds + nanoseconds / 1e9) if mask & STATX_BTIME else 0
+    return 0
+
+
+def list_open_files() -> set[Path]:
+    """Return the files that this process has open."""
+    with suppress(Exception):
+        import psutil
+
+        return {Path(file.path) for file in psutil.Process().open_files()}
+    return set()
