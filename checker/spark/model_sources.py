@@ -16,7 +16,6 @@ import uuid
 from collections.abc import Iterator, Sequence
 from contextlib import chdir, contextmanager, nullcontext, suppress
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
 from precede.checker.core.bounds import Bounds
@@ -31,6 +30,7 @@ from precede.checker.imports.places import belongs_to_user, get_place
 from precede.checker.imports.records import find_record
 from precede.checker.imports.scope import enter_scope
 from precede.checker.support.errors import EnvironmentProblem, PrecedeError
+from precede.checker.support.files import temporary_folder
 from . import internals, worker_setup
 
 MODEL_FOLDER = "precede-model"
@@ -127,7 +127,7 @@ def _pack_in_child(reference: str, readings: Sequence[str], settings: Sequence[s
 
     A new process imports them all, as a worker will. And if this one closed a data file, it would lose its locks on it.
     """
-    with TemporaryDirectory() as folder:
+    with temporary_folder() as folder:
         archive = Path(folder, "archive")
         request = json.dumps([sys.path, str(archive), reference, list(readings), list(settings)])
         child = subprocess.run(
