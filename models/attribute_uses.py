@@ -188,7 +188,7 @@ def _list_user_modules(cls: type) -> list[ModuleType]:
     modules = list(dict.fromkeys(filter(None, homes)))
     for module in modules:  # the list grows
         for value in list(vars(module).values()):
-            home = sys.modules.get(value.__module__) if issubclass(type(value), type | FunctionType) else value
+            home: Any = sys.modules.get(value.__module__) if issubclass(type(value), type | FunctionType) else value
             if issubclass(type(home), ModuleType) and home not in modules and not _is_library(home.__name__):
                 folders = Path(vars(home).get("__file__") or "").parts
                 modules += [] if {"site-packages", "dist-packages"} & set(folders) else [home]

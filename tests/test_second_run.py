@@ -258,7 +258,9 @@ class Session(RuleBasedStateMachine):
         """Only after an edit may a job drop settings, and only those of the modules that its result names."""
         for number, check in enumerate(CHECKS):
             result = eval(check, {"precede": precede, "model": model, "typed": typed})
-            renewed = " ".join(note for note in result.import_notes if note.startswith("importing"))
+            renewed = " ".join(
+                note.partition(" anew")[0] for note in result.import_notes if note.startswith("importing")
+            )
             assert self.may_renew or not renewed
             kept = frozenset(one for one in self.assignments if one.partition(".")[0] not in renewed)
             expected = answer_in_plain_python(self.package, self.edited, kept)[number]

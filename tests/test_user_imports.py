@@ -155,7 +155,7 @@ print(result.verdict, *result.restrictions)
     ("style", "answer"),
     [
         ("computed", "violated importing config anew"),
-        ("listed", "holds taking your import of config, which may be older than the environment or the files"),
+        ("listed", "holds taking your import of config, which may be older than the files that it has read"),
     ],
 )
 def test_an_edit_of_a_file_with_a_computed_name_counts_or_gets_a_note(style, answer, tmp_path):

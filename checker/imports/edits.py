@@ -25,7 +25,7 @@ from .namespaces import get_home_name, is_class, look_up, read_namespace
 from .places import belongs_to_user, get_place
 from .process import read_change_time
 from .records import RECORDS, Record, find_record, read_source, seems_imported_as_created
-from .settings import compare, list_differences, list_statements
+from .settings import compare, has_unverified_values, list_differences, list_statements
 
 BYTECODE_HEADER_BYTES = 16
 
@@ -44,7 +44,7 @@ def examine_source(module: ModuleType) -> Finding | None:
         if finding := _examine_new_import(module, record):
             return finding
         record.is_source_known = True
-    return Finding(Doubt.INPUT_CHANGED, f"may be {older}") if record.is_source_assumed else None
+    return Finding(record.source_doubt, f"may be {older}") if record.source_doubt else None
 
 
 def _advise_reload(name: str) -> str:
@@ -67,25 +67,32 @@ def _examine_new_import(module: ModuleType, record: Record) -> Finding | None:
         if difference:
             warning = f"precede cannot tell whether {name}.{difference} was set or edited: {_advise_reload(name)}"
             return Finding(Doubt.EDITED_OR_SET, f"may be older than {record.file.name}", warning)
-        record.is_source_assumed = not seems_current
+        if not seems_current:
+            record.source_doubt = Doubt.INPUT_CHANGED
+        elif has_unverified_values(module):
+            record.source_doubt = Doubt.UNKNOWN
     if cached and cached[1] > record.since.time:  # the import wrote it, and then read its data
         record.since = record.since._replace(time=cached[1])
     return None
 
 
-def accept_patched(module: ModuleType) -> bool:
-    """Take an edited module as current if it has got the new functions and constants in place, as by `%autoreload`."""
+def accept_patched(module: ModuleType, is_lenient: bool) -> bool:
+    """Take an edited module as current if it has got the new functions and constants in place, as by `%autoreload`.
+
+    If `is_lenient`, line numbers may differ, and the earlier source may be unknown.
+    """
     old = find_record(module)
     RECORDS[module] = new = Record(module, old.since, is_source_known=True)
     if old.is_source_known:
         before, after = ({one.describe(): one for one in record.statements} for record in (old, new))
         variables = {one.variable for one in new.statements if one.name}
         is_kept = all(before[text].variable in variables for text in before.keys() - after.keys())
+        new.patched = old.patched if before.keys() == after.keys() else new.finished.time
         has_values = is_kept and all(compare(module, after[text]) for text in after.keys() - before.keys())
     else:
-        has_values = not list_differences(module)
-    new.is_source_assumed = old.is_source_assumed or not old.is_source_known
-    if not has_values or not _has_functions_of(module, _compile(new.source), with_lines=False):
+        has_values = is_lenient and not list_differences(module)
+    new.source_doubt = old.source_doubt if old.is_source_known else Doubt.INPUT_CHANGED
+    if not has_values or not _has_functions_of(module, _compile(new.source), with_lines=not is_lenient):
         RECORDS[module] = old
     return RECORDS[module] is new
 
@@ -167,7 +174,7 @@ def _describe(code: CodeType) -> tuple[Any, ...]:
 def find_lasting_change(module: ModuleType) -> str | None:
     """Return another module that the import before an edit has changed, as by `config.SLACK = 1`, unlike a new one."""
     record = find_record(module)
-    is_certain = record.is_source_known and not record.is_source_assumed
+    is_certain = record.is_source_known and record.source_doubt is not Doubt.INPUT_CHANGED
     source = record.source if is_certain else record.earlier_source
     earlier = record.earlier_code or _compile(source or b"")
     origins = dict(syntax.list_imports(record.tree, record.package))

@@ -6,19 +6,20 @@ import os
 import sys
 from collections.abc import Iterator
 from itertools import dropwhile
+from pathlib import Path
 from types import ModuleType
 
 from .dependencies import list_closure
 from .findings import Doubt, Finding
 from .namespaces import get_home_name, look_up
 from .places import belongs_to_user
-from .process import list_open_files, read_change_time
+from .process import Moment, list_open_files, read_change_time
 from .reach import Reach
-from .records import find_record
+from .records import find_record, seems_imported_as_created
 from .settings import compare, list_statements
 from .syntax import Function, Statement
 
-MAY_HAVE_READ = Finding(Doubt.UNKNOWN, "may be older than the environment or the files that it has read")
+MAY_HAVE_READ_ENVIRONMENT = Finding(Doubt.UNKNOWN, "may be older than the environment")
 
 
 class Inputs:
@@ -39,16 +40,21 @@ class Inputs:
                 self.has_settings |= agrees is False and all(each.doubt is Doubt.UNKNOWN for each in found)
         if gone := sorted(file for file in self._record.data if not file.exists()):
             self.findings.append(self._report_change(f"is older than the removal of {gone[0].name}"))
-        if not self._needs_old_environment:  # so a later difference under this environment is a setting
+        if not self._needs_old_environment and not self._record.is_own:
+            # The module agrees with today's environment, so under that, a later difference is a setting.
             self._record.since = self._record.since._replace(environment=dict(os.environ))
+            self._record.finished = self._record.finished._replace(environment=dict(os.environ))
 
     def is_safe_to_repeat(self) -> bool:
-        """Return whether a second import seems to overwrite no file, and to open none that the caller has open.
+        """Return whether a second import seems harmless.
 
-        The caller would lose its lock on such a file when the copy closes it.
+        It must overwrite no file. It must not start an application again, as `Celery()` would. And it must open no file
+        that the caller has open, which would lose its lock when the copy closes that file.
         """
-        named = {file for reach in self._unverified for file in reach.list_files()}
-        return not any(reach.writes_files for reach in self._unverified) and named.isdisjoint(list_open_files())
+        for reach in self._unverified:
+            if reach.writes_files or (reach.libraries - sys.stdlib_module_names and not reach.reads_files):
+                return False
+        return {file for reach in self._unverified for file in reach.list_files()}.isdisjoint(list_open_files())
 
     def _report_change(self, reason: str) -> Finding:
         warning = f"precede takes your import of {get_home_name(self._module)}, which {reason}"
@@ -57,10 +63,12 @@ class Inputs:
     def _examine(self, statement: Statement, reach: Reach, differs: bool) -> Iterator[Finding]:
         if reach.reads_environment:
             yield self._examine_environment(statement, reach)
-        if reach.reads_files:
-            yield self._examine_files(reach)
-        elif reach.calls_library and not differs:
-            yield MAY_HAVE_READ
+        elif reach.libraries - sys.stdlib_module_names:
+            self._needs_old_environment = True
+            if any(not name.startswith("PYTEST_") for name in _list_changed_variables(self._record.since)):
+                yield MAY_HAVE_READ_ENVIRONMENT
+        if reach.reads_files or (reach.libraries and not reach.writes_files):
+            yield from self._examine_files(reach)
         if statement.origin and not self._is_still_imported(statement.origin):
             yield self._report_change(f"uses an unloaded import of {statement.origin.partition('.')[0]}")
         if not isinstance(statement.node, Function):
@@ -68,19 +76,33 @@ class Inputs:
 
     def _examine_environment(self, statement: Statement, reach: Reach) -> Finding:
         self._needs_old_environment = True
-        earlier = self._record.since.environment
-        changed = sorted(name for name in reach.strings if earlier.get(name) != os.environ.get(name))
-        if changed and compare(self._module, statement, earlier) is not False:
-            return self._report_change(f"may be older than the environment variable {changed[0]}")
-        return MAY_HAVE_READ
+        record = self._record
+        since_start, since_seen = (
+            reach.strings & _list_changed_variables(at) for at in (record.since, record.finished)
+        )
+        if not since_start and not since_seen:
+            return MAY_HAVE_READ_ENVIRONMENT
+        reason = f"may be older than the environment variable {min(since_seen or since_start)}"
+        # The program may have set the variable before this import, or the module itself may have.
+        is_old_value = "dotenv" not in record.imports and compare(self._module, statement, record.since.environment)
+        if is_old_value or (since_seen and compare(self._module, statement, record.finished.environment) is not False):
+            return self._report_change(reason)
+        return Finding(Doubt.UNKNOWN, reason)
 
-    def _examine_files(self, reach: Reach) -> Finding:
-        files = set() if reach.writes_files else reach.list_files()
-        self._record.data |= files
+    def _examine_files(self, reach: Reach) -> Iterator[Finding]:
+        files = reach.list_files()
+        self._record.data |= files if reach.reads_files else set()
         changed = {file for file in files if read_change_time(file) >= self._record.since.time}
-        if changed and (closed := changed - list_open_files()):  # the module reads an open database as it is now
-            return self._report_change(f"may be older than {min(closed).name}")
-        return MAY_HAVE_READ
+        copied = {file for file in changed if not self._seems_read_as_it_is(file)}
+        if copied and reach.reads_files and not reach.writes_files and (closed := copied - list_open_files()):
+            yield self._report_change(f"may be older than {min(closed).name}")
+        elif changed:  # an open database changes all the time, and the module may have copied nothing from it
+            yield Finding(Doubt.UNKNOWN, f"may be older than {min(changed).name}")
+        elif reach.reads_files and not files:
+            yield Finding(Doubt.UNKNOWN, "may be older than the files that it has read")
+
+    def _seems_read_as_it_is(self, file: Path) -> bool:
+        return read_change_time(file) < self._record.finished.time and seems_imported_as_created(file)
 
     def _is_still_imported(self, name: str) -> bool:
         return name.partition(".")[0] in sys.stdlib_module_names or (name.rpartition(".")[0] or name) in sys.modules
@@ -108,6 +130,11 @@ class Inputs:
             yield Finding(Doubt.UNKNOWN, f"has a value of {statement.variable} that does not follow from {source}")
 
 
+def _list_changed_variables(moment: Moment) -> set[str]:
+    """Return the environment variables that have changed since a moment."""
+    return {name for name, _ in moment.environment.items() ^ dict(os.environ).items()}
+
+
 def _sets(module: ModuleType, statement: Statement, name: str) -> bool:
     """Return whether the statement is that of the global `name`, or of a member of it, and its value has been set."""
     return statement.variable.partition(".")[0] == name and compare(module, statement) is False
@@ -121,5 +148,6 @@ def _is_imported_later(origin: ModuleType, module: ModuleType) -> bool:
     if name not in record.is_before:  # decided once, since a job that hides a module changes the order
         # Python moves a module to the end of `sys.modules` when its import or its reload ends.
         record.is_before[name] = name in dropwhile(get_home_name(module).__ne__, list(sys.modules))
-    is_later = record.is_before[name] or find_record(origin).since.time >= record.finished
+    renewed = max(find_record(origin).since.time, find_record(origin).patched)
+    is_later = record.is_before[name] or renewed >= record.finished.time
     return is_later and module not in list_closure([origin])

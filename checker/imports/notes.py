@@ -20,8 +20,10 @@ def add_note(clause: str, module: str) -> None:
 
 def format_notes(notes: Notes | None) -> list[str]:
     """Return the clauses, with their modules."""
-    clauses = []
-    for clause, names in (notes or {}).items():
+    notes, clauses = notes or {}, []
+    for clause, names in notes.items():
+        if any(other.startswith(f"{clause} ") and set(names) <= set(notes[other]) for other in notes):
+            continue  # another clause says more
         more = f" and {len(names) - MAX_NAMES} more" if len(names) > MAX_NAMES else ""
         clauses.append(clause.replace("{}", ", ".join(names[:MAX_NAMES]) + more, 1))
     return clauses

@@ -19,25 +19,25 @@ class Examination:
     def __init__(self, modules: Iterable[ModuleType], pinned: Collection[ModuleType] = ()) -> None:
         """The caller has passed objects of the `pinned` modules, so a copy of one would split a class in two."""
         self._pinned = pinned
+        self.findings = {module: self._examine_source(module) for module in modules}
         self._inputs: dict[ModuleType, Inputs] = {}
-        self.findings: dict[ModuleType, list[Finding]] = {module: self._examine(module) for module in modules}
         self._importers: dict[ModuleType, list[ModuleType]] = {}
-        for module in self.findings:
-            if get_home_name(module) != "__main__":  # it is still running
-                for dependency in list_dependencies(module):
-                    self._importers.setdefault(dependency, []).append(module)
+        for module, findings in self.findings.items():
+            if get_home_name(module) == "__main__":  # it is still running
+                continue
+            for dependency in list_dependencies(module):
+                self._importers.setdefault(dependency, []).append(module)
+            if all(finding.doubt is not Doubt.EDITED for finding in findings):
+                self._inputs[module] = Inputs(module)
+                findings += self._inputs[module].findings
 
-    def _examine(self, module: ModuleType) -> list[Finding]:
+    def _examine_source(self, module: ModuleType) -> list[Finding]:
         finding = examine_source(module)
         if finding and finding.doubt is Doubt.EDITED:
-            is_worth_keeping = module in self._pinned or finding.warning
-            if not (is_worth_keeping and accept_patched(module)):
-                return [finding]
-            finding = examine_source(module)
-        if get_home_name(module) == "__main__":
-            return []
-        self._inputs[module] = Inputs(module)
-        return [*filter(None, [finding]), *self._inputs[module].findings]
+            is_worth_keeping = module in self._pinned or finding.warning is not None
+            if accept_patched(module, is_lenient=is_worth_keeping):
+                finding = examine_source(module)
+        return [finding] if finding else []
 
     def list_affected(self, module: ModuleType) -> list[ModuleType]:
         """Return a module, and those that import it, directly or not."""
@@ -56,6 +56,11 @@ class Examination:
             return False
         inputs = [self._inputs[other] for other in affected if other in self._inputs]
         return doubt is Doubt.EDITED_OR_SET or all(not one.has_settings and one.is_safe_to_repeat() for one in inputs)
+
+    def explain(self, module: ModuleType) -> str:
+        """Return the strongest reason against a module, as a clause."""
+        strongest = max(self.findings[module], key=lambda finding: finding.doubt)
+        return f"your import of {get_home_name(module)} {strongest.reason}"
 
     def has_differences(self, module: ModuleType) -> bool:
         """Return whether a variable of a module is seen to differ from what a new import would give it."""

@@ -7,7 +7,7 @@ import os
 import re
 import sys
 import warnings
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
@@ -17,10 +17,15 @@ from typing import Any
 from .expressions import PATH_TYPE, evaluate
 from .namespaces import get_home_name, is_class, is_module, look_up, read_class_field, read_namespace
 from .places import belongs_to_user, get_place
-from .syntax import Function, Statement, keeps_results
+from .records import find_record
+from .syntax import Function, Statement, keeps_results, list_imports
 
-READING_CALL = re.compile(r"open|read(_\w+)?|load(txt|_\w+)?|exists|is_?file|connect|parse|dotenv_values")
-WRITING_CALL = re.compile(r"write(_\w+|lines)?|dump|save\w*|unlink|remove|rmtree|rename|touch")
+READING_CALL = re.compile(
+    r"open|read(_\w+)?|load(txt|_\w+)?|exists|is_?file|connect|parse|dotenv_values|r?glob|listdir|iterdir"
+    r"|genfromtxt|from(file|regex)|memmap"
+)
+WRITING_CALL = re.compile(r"write(_\w+|lines)?|dump|save\w*|unlink|remove|rmtree|rename|touch|commit|(create|drop)_all")
+WRITING_SQL = re.compile(r"\s*(alter|create|delete|drop|insert|replace|update)\s", re.IGNORECASE)
 WRITING_MODE = re.compile(r"[wax][bt+]{0,2}")
 WITHOUT_INPUT = frozenset(
     (
@@ -46,11 +51,13 @@ class Reach:
         self._values: dict[int, Any] = {}
         self._owners: list[Any] = []
         self._calls = any(isinstance(node, ast.Call) for node in ast.walk(statement.node))
-        if statement.origin:
-            home, _, member = statement.origin.rpartition(".")
+        imports = [name for _, name in list_imports(statement.node, look_up(module, "__package__"))]
+        for name in [statement.origin] if statement.origin else imports:  # the latter may stand in a `try`
+            home, _, member = name.rpartition(".")
             if belongs_to_user(origin := sys.modules.get(home)):
-                self.variables.add((origin, member))
-        elif not isinstance(statement.node, Function) or keeps_results(statement.node):
+                members = read_namespace(origin) if member == "*" else [member]
+                self.variables.update((origin, each) for each in members)
+        if not statement.origin and (not isinstance(statement.node, Function) or keeps_results(statement.node)):
             self._walk(_compile(statement.node))
             self.variables.discard((module, statement.variable))  # `SLACK = config.SLACK` does not use itself
 
@@ -96,6 +103,10 @@ class Reach:
             self._values |= {id(base): base for base in bases}
             self._owners += [value, *(base for base in bases if belongs_to_user(sys.modules.get(get_home_name(base))))]
 
+    def mentions(self, name: object) -> bool:
+        """Return whether a name occurs, as that of a variable or as a string."""
+        return name in self.names or name in self.strings
+
     @property
     def reads_environment(self) -> bool:
         """Whether the statement mentions the environment variables."""
@@ -105,24 +116,27 @@ class Reach:
     @property
     def reads_files(self) -> bool:
         """Whether the name of a call suggests that it reads a file."""
-        return self._calls and any(map(READING_CALL.fullmatch, self.names))
+        calls = set(filter(READING_CALL.fullmatch, self.names)) if self._calls else set()
+        return bool(calls - {"open"} if self.writes_files else calls)
 
     @property
     def writes_files(self) -> bool:
         """Whether the name or the mode of a call suggests that it changes a file."""
         has_mode = "open" in self.names and any(map(WRITING_MODE.fullmatch, self.strings))
-        return self._calls and (has_mode or any(map(WRITING_CALL.fullmatch, self.names)))
+        has_sql = any(map(WRITING_SQL.match, self.strings)) and any("execute" in name for name in self.names)
+        return self._calls and (has_mode or has_sql or any(map(WRITING_CALL.fullmatch, self.names)))
 
     @property
-    def calls_library(self) -> bool:
-        """Whether the statement may call a library that can read anything."""
+    def libraries(self) -> set[str]:
+        """The packages that the statement may call, and that could read or change anything."""
         homes = {get_home_name(value) for value in self._values.values()} if self._calls else set()
-        foreign = (home for home in homes if not belongs_to_user(sys.modules.get(home)))
-        return any(home.partition(".")[0] not in WITHOUT_INPUT for home in foreign)
+        return {home.partition(".")[0] for home in homes if not belongs_to_user(sys.modules.get(home))} - WITHOUT_INPUT
 
     def list_files(self) -> set[Path]:
         """Return the existing files that the statement names. Only `stat` is used on them."""
         values = [*self.strings, *self._values.values()]
+        if self.libraries - sys.stdlib_module_names:  # libraries for settings read it without being told
+            values.append(".env")
         for call in (node for node in ast.walk(self._node) if isinstance(node, ast.Call)):
             for part in (*call.args, getattr(call.func, "value", call.func)):
                 with suppress(Exception):
@@ -131,6 +145,11 @@ class Reach:
         names = {str(value) for value in values if type(value) in (str, PATH_TYPE)}
         paths = {os.path.join(base, name) for name in names for base in ("", folder, os.path.dirname(folder))}
         return {Path(path).resolve() for path in paths if os.path.isfile(path) and not path.endswith(".py")}
+
+
+def list_reaches(modules: Iterable[ModuleType]) -> list[Reach]:
+    """Return what each statement of these modules reaches."""
+    return [Reach(module, statement) for module in modules for statement in find_record(module).statements]
 
 
 @lru_cache(maxsize=4096)

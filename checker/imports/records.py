@@ -5,7 +5,6 @@ from __future__ import annotations
 import ast
 import os
 import sys
-import time
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cached_property
@@ -14,6 +13,7 @@ from types import CodeType, ModuleType
 from weakref import WeakKeyDictionary
 
 from . import syntax
+from .findings import Doubt
 from .namespaces import get_home_name, look_up
 from .places import get_place
 from .process import Moment, find_start, is_new_and_read, read_change_time, take_moment
@@ -32,19 +32,23 @@ class Record:
 
     def __init__(self, module: ModuleType, since: Moment, is_source_known: bool) -> None:
         self.file, self.package = Path(get_place(module)).resolve(), look_up(module, "__package__")
+        self.is_own = False
+        """Whether precede has run the module, and so knows the environment before and after."""
         self.spec = look_up(module, "__spec__")
         """`importlib.reload` replaces it."""
         self.since = since
-        self.finished = time.time()
-        """A time at which the import had ended, in seconds since the epoch."""
+        self.finished = take_moment()
+        """A moment at which the import had ended."""
+        self.patched = 0.0
+        """When a job found that the module had got edited constants in place, in seconds since the epoch."""
         self.is_before: dict[str, bool] = {}
         """For some other modules: whether this import ended before theirs."""
         self.source = read_source(self.file)
         """The file's text when the record was made."""
         self.is_source_known = is_source_known
         """Whether the module is taken to be made from `source`."""
-        self.is_source_assumed = False
-        """Whether that rests only on the lack of any visible difference."""
+        self.source_doubt: Doubt | None = None
+        """The doubt that remains about that."""
         self.is_edited = False
         """Whether the module is known to be older than `source`."""
         self.earlier_code: CodeType | None = None

@@ -6,20 +6,23 @@ it take the module from an earlier job, and only if no change of its file or its
 
 from __future__ import annotations
 
+import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from types import ModuleType
+from typing import cast
 
 from .dependencies import list_closure
 from .findings import Doubt
 from .notes import add_note
 from .outdated import Examination
+from .reach import list_reaches
 from .records import RECORDS
-from .scope import Scope
+from .scope import Scope, Table
 
-_earlier: dict[Path, dict[str, ModuleType]] = {}
-"""For each file, the modules of the last job that ran it. They stay out of `sys.modules`, where the caller imports."""
+_earlier: dict[Path, tuple[dict[str, ModuleType], set[object]]] = {}
+"""For each file: the modules of the last job that ran it, and the names of the caller's variables that they changed."""
 _unrepeatable: set[Path] = set()
 
 
@@ -29,7 +32,9 @@ def remember_modules(scope: Scope) -> None:
         if not any(map(file.is_relative_to, scope.folders)):
             del _earlier[file]
     modules = scope.list_own_modules()
-    _earlier.update({RECORDS[module].file: modules for module in modules.values() if module in RECORDS})
+    for module in modules.values():
+        if module in RECORDS and RECORDS[module].file not in _unrepeatable:
+            _earlier[RECORDS[module].file] = modules, scope.assigned
 
 
 def take_earlier_import(scope: Scope, file: Path, error: Exception, fixed: Mapping[Path, ModuleType]) -> bool:
@@ -37,12 +42,14 @@ def take_earlier_import(scope: Scope, file: Path, error: Exception, fixed: Mappi
 
     `fixed` are the modules whose classes the job already uses.
     """
-    earlier = _earlier.get(file, {})
+    earlier, assigned = _earlier.get(file, ({}, set()))
     roots = [module for module in earlier.values() if module in RECORDS and RECORDS[module].file == file]
     needed = list_closure(roots, earlier)
     if not needed or any(fixed.get(RECORDS[module].file, module) is not module for module in needed):
         return False
     kept = {name: module for name, module in earlier.items() if module in needed}
+    if any(reach.mentions(name) for reach in list_reaches(needed) for name in assigned):
+        return False  # what they have assigned has ended with their job
     if not _is_unchanged(kept):
         return False
     with scope:
@@ -51,6 +58,7 @@ def take_earlier_import(scope: Scope, file: Path, error: Exception, fixed: Mappi
                 scope.bind(name, None)
                 scope.modules.pop(RECORDS[module].file, None)
         scope.own.update(needed)
+        _set_environment(scope, needed)
         for name, module in kept.items():
             scope.bind(name, module)
             scope.modules[RECORDS[module].file] = module
@@ -62,6 +70,15 @@ def take_earlier_import(scope: Scope, file: Path, error: Exception, fixed: Mappi
     return True
 
 
+def _set_environment(scope: Scope, modules: Iterable[ModuleType]) -> None:
+    """Set within the current scope the variables that these imports have set, unless the caller has changed them."""
+    for record in (RECORDS[module] for module in modules):
+        for name, value in record.finished.environment.items() - record.since.environment.items():
+            if os.environ.get(name) == record.since.environment.get(name):
+                scope.own_entry(cast(Table, os.environ), name)
+                os.environ[name] = value
+
+
 def _is_unchanged(kept: dict[str, ModuleType]) -> bool:
     """Return whether nothing is known against these modules, and against those of the caller that they import."""
     with (trial := Scope()):
@@ -69,6 +86,7 @@ def _is_unchanged(kept: dict[str, ModuleType]) -> bool:
             return False
         for name, module in kept.items():
             trial.bind(name, module)
+        _set_environment(trial, kept.values())
         examination = Examination(list_closure(kept.values()))
         has_old_copy = any(examination.has_differences(module) for module in kept.values())
     doubts = {finding.doubt for findings in examination.findings.values() for finding in findings}

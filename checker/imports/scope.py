@@ -11,7 +11,6 @@ from __future__ import annotations
 import linecache
 import os
 import sys
-import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from contextvars import ContextVar
@@ -67,12 +66,14 @@ class Scope:
         """Where modules are looked for before `sys.path`."""
         self.modules: dict[Path, ModuleType] = {}
         """The one module of each file."""
-        self.outdated: dict[Path, tuple[ModuleType, ModuleType]] = {}
-        """For each file, the caller's hidden module and the module that has outdated it."""
+        self.outdated: dict[Path, tuple[ModuleType, str]] = {}
+        """For each file, the caller's hidden module and the reason."""
         self.own: set[ModuleType] = set()
         """The modules that precede has run."""
         self.taken: list[ModuleType] = []
         """The caller's modules that the job uses as they are."""
+        self.assigned: set[object] = set()
+        """The names of the caller's variables that the job's files have changed."""
         self.on_take: Callable[[list[ModuleType]], None] | None = None
         self.preferred_folder: str | None = None
         """A folder whose files replace the caller's modules of the same names."""
@@ -165,8 +166,10 @@ class Scope:
             order = {name: position for position, name in enumerate(list(sys.modules))}
             new = sorted(set(closure) - self._examined, key=lambda module: order.get(get_home_name(module), 0))
             edited = [module for module in new if self._may_renew(module) and examination.is_outdated(module)]
-        hidden = [old for old, _ in self.outdated.values()]
-        causes = {one: cause for cause in (*edited, *replaced, *hidden) for one in examination.list_affected(cause)}
+        reasons = dict(self.outdated.values())
+        reasons |= {module: f"{get_home_name(module)} means another file here" for module in replaced}
+        reasons |= {module: examination.explain(module) for module in edited}
+        causes = {one: reason for cause, reason in reasons.items() for one in examination.list_affected(cause)}
         self._examined.update(new)
         for module in new:
             examination.warn_of_differences(module, is_taken=module not in causes)
@@ -193,9 +196,9 @@ class Scope:
         spec = self.locate(top)
         return spec is not None and not is_same_place(spec, sys.modules[top])
 
-    def _hide(self, module: ModuleType, cause: ModuleType, with_submodules: bool) -> None:
+    def _hide(self, module: ModuleType, reason: str, with_submodules: bool) -> None:
         name = get_home_name(module)
-        self.outdated[RECORDS[module].file] = module, cause
+        self.outdated[RECORDS[module].file] = module, reason
         if sys.modules.get(name) is module and name != "__main__":
             self.bind(name, None)
         for child in [child for child in sys.modules.copy() if with_submodules and child.startswith(f"{name}.")]:
@@ -253,7 +256,7 @@ class Scope:
             record.announce_use()
             linecache.cache.pop(code.co_filename, None)  # explanations and proofs read the lines from there
             _run_code(code, module)
-            record.finished = time.time()
+            record.finished, record.is_own = take_moment(), True
             self._require_faithful_copy(module)
         except BaseException as error:
             del self.modules[record.file]
@@ -288,7 +291,7 @@ class Scope:
     def _require_faithful_copy(self, copy: ModuleType) -> None:
         if RECORDS[copy].file not in self.outdated:
             return
-        module, _ = self.outdated[RECORDS[copy].file]
+        module, reason = self.outdated[RECORDS[copy].file]
         outdated = f"your import of {module.__name__} is from before an edit, and a new one would"
         if changed := find_lasting_change(module):
             raise OutdatedModule(module, f"{outdated} not undo what the old one has assigned in {changed}")
@@ -296,7 +299,7 @@ class Scope:
         replaced = {id(old) for old, new in pairs if old is not new}
         if not replaced.isdisjoint(map(id, self.passed)):
             raise OutdatedModule(module, f"{outdated} differ from the one that your class or function uses")
-        add_note("importing {} anew, without your settings, since your import is outdated", module.__name__)
+        add_note(f"importing {{}} anew, without any settings of yours, since {reason}", module.__name__)
 
     def require_current_classes(self) -> None:
         """Raise OutdatedModule if the caller has passed a class from before the edit of a module that is used here."""

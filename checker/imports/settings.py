@@ -44,6 +44,12 @@ def list_differences(module: ModuleType) -> list[str]:
     return [statement.variable for statement in list_statements(module) if compare(module, statement) is False]
 
 
+def has_unverified_values(module: ModuleType) -> bool:
+    """Return whether a module has a variable whose value cannot be compared with its source, such as `Settings(0)`."""
+    assignments = (one for one in find_record(module).statements if one.name and isinstance(one.node, ast.expr))
+    return any(compare(module, assignment) is None for assignment in assignments)
+
+
 def compare(module: ModuleType, statement: Statement, environment: Mapping[str, str] = os.environ) -> bool | None:
     """Return whether a variable has the value that its statement would give it now; None if that is not known."""
     if statement.name is None:

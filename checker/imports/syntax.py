@@ -85,11 +85,11 @@ def list_statements(block: ast.Module | ast.ClassDef, package: str | None, owner
             case ast.Import() | ast.ImportFrom():
                 yield from (make(node, name, origin) for name, origin in list_imports(node, package))
             case ast.ClassDef(name):
-                yield Statement(_join(*node.bases, *node.decorator_list), owner)
+                yield Statement(_join(node.bases, node.decorator_list), owner)
                 yield from list_statements(node, package, f"{owner}.{name}".lstrip("."))
             case ast.FunctionDef(name) | ast.AsyncFunctionDef(name):
                 defaults = filter(None, (*node.args.defaults, *node.args.kw_defaults))
-                yield Statement(_join(*defaults, *node.decorator_list), owner)
+                yield Statement(_join(list(defaults), node.decorator_list), owner)
                 yield make(node, name)
             case _:
                 yield Statement(node, owner)
@@ -101,8 +101,10 @@ def keeps_results(function: Function) -> bool:
     return is_cached or any(isinstance(node, ast.Global) for node in ast.walk(function))
 
 
-def _join(*parts: ast.expr) -> ast.expr:
-    return ast.fix_missing_locations(ast.Tuple(list(parts), ast.Load()))
+def _join(values: list[ast.expr], decorators: list[ast.expr]) -> ast.expr:
+    """Return one expression for what the head of a definition evaluates and calls."""
+    calls = [ast.Call(decorator, [], []) for decorator in decorators]
+    return ast.fix_missing_locations(ast.Tuple([*values, *calls], ast.Load()))
 
 
 def _is_skipped(node: ast.stmt) -> bool:
