@@ -12,6 +12,7 @@ from pathlib import Path
 from types import ModuleType
 
 from . import syntax
+from .adoption import adopt
 from .places import PRECEDE_FOLDERS, list_modules_of
 from .records import RECORDS, read_source
 from .reuse import remember_modules, take_earlier_import
@@ -108,7 +109,7 @@ def _import_once(file: Path, depth: int, scope: Scope) -> ModuleType:
     with _searching(scope, [str(root), str(file.parent)]), scope, confine_changes(scope):
         if not scope.modules and not scope.passed and not list_modules_of(file):
             scope.preferred_folder = str(root)
-        scope.adopt(syntax.list_prefixes(name) if depth or scope.preferred_folder else (), file)
+        adopt(scope, syntax.list_prefixes(name) if depth or scope.preferred_folder else (), file)
         if file not in scope.modules and depth:
             scope.shadow([name.partition(".")[0]], root)
             import_module(name.rpartition(".")[0] or name)

@@ -7,7 +7,7 @@ import re
 import sys
 from contextlib import suppress
 from functools import cache
-from importlib.machinery import EXTENSION_SUFFIXES
+from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
 from pathlib import Path
 from types import ModuleType
 from typing import TypeGuard
@@ -24,6 +24,11 @@ def get_place(module: ModuleType) -> str:
     with suppress(KeyError):  # such a package has lost its parent
         return str(namespace.get("__file__") or next(iter(namespace.get("__path__", ())), ""))
     return ""
+
+
+def get_origin(spec: ModuleSpec) -> str:
+    """Return the file of a module that was found, or the first folder of a package without one."""
+    return spec.origin or next(iter(spec.submodule_search_locations or ()), "")
 
 
 def belongs_to_user(value: object) -> TypeGuard[ModuleType]:

@@ -8,6 +8,7 @@ import sys
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cached_property
+from importlib.machinery import ModuleSpec
 from pathlib import Path
 from types import CodeType, ModuleType
 from weakref import WeakKeyDictionary
@@ -15,7 +16,7 @@ from weakref import WeakKeyDictionary
 from . import syntax
 from .findings import Doubt
 from .namespaces import get_home_name, look_up
-from .places import get_place
+from .places import get_origin, get_place
 from .process import Moment, find_start, is_new_and_read, read_change_time, take_moment
 
 RECORDS: WeakKeyDictionary[ModuleType, Record] = WeakKeyDictionary()
@@ -107,6 +108,12 @@ def read_source(file: Path) -> bytes:
         if os.path.isfile(file):  # reading a pipe would take its data away
             return file.read_bytes()
     return b""
+
+
+def is_same_place(spec: ModuleSpec, module: ModuleType) -> bool:
+    """Return whether a module was imported from the place that was found."""
+    place = RECORDS[module].file if module in RECORDS else Path(get_place(module)).resolve()
+    return Path(get_origin(spec)).resolve() == place
 
 
 def find_home(cls: type) -> ModuleType | None:

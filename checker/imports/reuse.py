@@ -13,6 +13,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import cast
 
+from .adoption import adopt
 from .dependencies import list_closure
 from .findings import Doubt
 from .notes import add_note
@@ -62,7 +63,7 @@ def take_earlier_import(scope: Scope, file: Path, error: Exception, fixed: Mappi
         for name, module in kept.items():
             scope.bind(name, module)
             scope.modules[RECORDS[module].file] = module
-        scope.adopt(name for module in needed for name in RECORDS[module].imports)
+        adopt(scope, [name for module in needed for name in RECORDS[module].imports])
     _unrepeatable.add(file)
     clause = f"taking {{}} from an earlier job, since a second import of {file.name} raises {type(error).__name__}"
     for name in kept:

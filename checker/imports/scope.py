@@ -21,14 +21,13 @@ from threading import RLock, active_count
 from types import CodeType, ModuleType
 from typing import Any, ClassVar, cast
 
-from .dependencies import list_closure, list_imported
+from .adoption import adopt
 from .edits import find_lasting_change
 from .namespaces import get_home_name, is_class, is_module, look_up, read_namespace
 from .notes import add_note
-from .outdated import Examination
-from .places import get_place, is_user_place, list_modules_of
+from .places import get_origin, get_place, is_user_place
 from .process import find_start, read_change_time, take_moment
-from .records import RECORDS, Record, find_record
+from .records import RECORDS, Record, find_record, is_same_place
 
 user_code_lock = RLock()
 """Held while user code runs, because the current scope, the coverage marks and `sys.stdout` are shared by threads."""
@@ -70,6 +69,8 @@ class Scope:
         """For each file, the caller's hidden module and the reason."""
         self.own: set[ModuleType] = set()
         """The modules that precede has run."""
+        self.examined: set[ModuleType] = set()
+        """The caller's modules that are either taken or hidden."""
         self.taken: list[ModuleType] = []
         """The caller's modules that the job uses as they are."""
         self.assigned: set[object] = set()
@@ -96,7 +97,6 @@ class Scope:
         """For each changed entry of a table, that table and the value which the next switch puts there."""
         self._portions: dict[str, list[str]] = {}
         self._appended: list[str] = []
-        self._examined: set[ModuleType] = set()
 
     @property
     def is_for_job(self) -> bool:
@@ -151,58 +151,13 @@ class Scope:
         own = {id(module) for module in self.own}
         return {name: module for name, module in bound.items() if id(module) in own or name in self._portions}
 
-    def adopt(self, names: Iterable[str], file: Path | None = None) -> None:
-        """Take or hide the caller's modules that have these names or this file, and all that those import."""
-        named = [*list_imported(names), *(list_modules_of(file) if file else ())]
-        roots = [module for module in named if module not in self._examined and module not in self.own]
-        if not roots:
-            return
-        with Scope():  # the caller's own modules
-            # A package without a file may be one that this scope has found.
-            closure = list_closure(one for one in roots if get_home_name(one) not in self._portions)
-            replaced = [module for module in closure if self._is_replaced(get_home_name(module).partition(".")[0])]
-            pinned = {sys.modules.get(get_home_name(value)) for value in self.passed}
-            examination = Examination(closure, [module for module in closure if module in pinned])
-            order = {name: position for position, name in enumerate(list(sys.modules))}
-            new = sorted(set(closure) - self._examined, key=lambda module: order.get(get_home_name(module), 0))
-            edited = [module for module in new if self._may_renew(module) and examination.is_outdated(module)]
-        reasons = dict(self.outdated.values())
-        reasons |= {module: f"{get_home_name(module)} means another file here" for module in replaced}
-        reasons |= {module: examination.explain(module) for module in edited}
-        causes = {one: reason for cause, reason in reasons.items() for one in examination.list_affected(cause)}
-        self._examined.update(new)
-        for module in new:
-            examination.warn_of_differences(module, is_taken=module not in causes)
-            if module in causes:
-                self._hide(module, causes[module], with_submodules=module in replaced)
-            else:
-                examination.note_assumptions(module)
-                self.modules.setdefault(RECORDS[module].file, module)
-                self.taken.append(module)
-            RECORDS[module].mark_seen()
-        if self.on_take:
-            self.on_take([module for module in new if module not in causes])
+    def has_imported(self, module: ModuleType) -> bool:
+        """Return whether a module is one that this scope has run, or a package without a file that it has found."""
+        return module in self.own or get_home_name(module) in self._portions
 
-    def _may_renew(self, module: ModuleType) -> bool:
-        return self.renewable is None or self.renewable(module)
-
-    def _is_replaced(self, top: str) -> bool:
-        """Return whether a top-level name of a module of the caller means another file here."""
-        if self.preferred_folder is None or top == "__main__" or top not in sys.modules:
-            return False
-        neighbour = PathFinder.find_spec(top, [self.preferred_folder])
-        if not neighbour or is_same_place(neighbour, sys.modules[top]):
-            return False
-        spec = self.locate(top)
-        return spec is not None and not is_same_place(spec, sys.modules[top])
-
-    def _hide(self, module: ModuleType, reason: str, with_submodules: bool) -> None:
-        name = get_home_name(module)
-        self.outdated[RECORDS[module].file] = module, reason
-        if sys.modules.get(name) is module and name != "__main__":
-            self.bind(name, None)
-        for child in [child for child in sys.modules.copy() if with_submodules and child.startswith(f"{name}.")]:
-            self.bind(child, None)
+    def show_callers_modules(self) -> Scope:
+        """Return the context in which no change of any scope is applied."""
+        return Scope()
 
     def locate(self, name: str, path: Sequence[str] | None = None) -> ModuleSpec | None:
         """Find a module of the user: in the `folders`, on Python's path, and last in the working folder.
@@ -241,7 +196,7 @@ class Scope:
         """Run a module from its source, unless its file has a module already. Raises OutdatedModule."""
         record, name = Record(module, take_moment(), is_source_known=True), module.__name__
         self.own.add(module)
-        self.adopt((), record.file)
+        adopt(self, (), record.file)
         if self.modules.setdefault(record.file, module) is not module:
             sys.modules[name] = self.modules[record.file]  # Python's import returns this one
             return
@@ -250,7 +205,7 @@ class Scope:
             self._prepare(module)
             module.__file__, compiler = self.compilers.get(record.file, (module.__file__, compile_source))
             code = compiler(record.source or record.file.read_bytes(), module)
-            self.adopt(record.imports)
+            adopt(self, record.imports)
             self.shadow({name.partition(".")[0] for name in record.imports}, record.file)
             record.mark_seen()
             record.announce_use()
@@ -355,17 +310,6 @@ def compile_source(source: bytes, module: ModuleType) -> CodeType:
 def pop_package(top: str) -> dict[str, ModuleType]:
     """Remove a top-level module and its submodules from `sys.modules`, and return them."""
     return {name: sys.modules.pop(name) for name in sys.modules.copy() if name.partition(".")[0] == top}
-
-
-def get_origin(spec: ModuleSpec) -> str:
-    """Return the file of a module that was found, or the first folder of a package without one."""
-    return spec.origin or next(iter(spec.submodule_search_locations or ()), "")
-
-
-def is_same_place(spec: ModuleSpec, module: ModuleType) -> bool:
-    """Return whether a module was imported from the place that was found."""
-    place = RECORDS[module].file if module in RECORDS else Path(get_place(module)).resolve()
-    return Path(get_origin(spec)).resolve() == place
 
 
 def is_library(name: str) -> bool:
