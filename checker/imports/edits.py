@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from importlib.machinery import SourceFileLoader
 from importlib.util import MAGIC_NUMBER
+from inspect import CO_OPTIMIZED
 from itertools import pairwise
 from pathlib import Path
 from types import CodeType, FunctionType, ModuleType
@@ -84,17 +85,34 @@ def accept_patched(module: ModuleType, is_lenient: bool) -> bool:
     old = find_record(module)
     RECORDS[module] = new = Record(module, old.since, is_source_known=True)
     if old.is_source_known:
-        before, after = ({one.describe(): one for one in record.statements} for record in (old, new))
-        variables = {one.variable for one in new.statements if one.name}
-        is_kept = all(before[text].variable in variables for text in before.keys() - after.keys())
-        new.patched = old.patched if before.keys() == after.keys() else new.finished.time
-        has_values = is_kept and all(compare(module, after[text]) for text in after.keys() - before.keys())
+        has_values = _has_new_values(module, old, new) and _has_new_functions(module, old, new)
+        is_same = [one.describe() for one in old.statements] == [one.describe() for one in new.statements]
+        new.patched = old.patched if is_same else new.finished.time
     else:
         has_values = is_lenient and not list_differences(module)
     new.source_doubt = old.source_doubt if old.is_source_known else Doubt.INPUT_CHANGED
     if not has_values or not _has_functions_of(module, _compile(new.source), with_lines=not is_lenient):
         RECORDS[module] = old
     return RECORDS[module] is new
+
+
+def _has_new_values(module: ModuleType, old: Record, new: Record) -> bool:
+    """Return whether only simple assignments and imports were edited or added, and the module has their values."""
+    common = {one.describe() for one in old.statements} & {one.describe() for one in new.statements}
+    before, after = ([one.describe() for one in each.statements if one.describe() in common] for each in (old, new))
+    variables = {one.variable for one in new.statements if one.name}
+    is_kept = all(one.describe() in common or one.variable in variables for one in old.statements)
+    is_set = all(one.describe() in common or compare(module, one) for one in new.statements)
+    return before == after and is_kept and is_set
+
+
+def _has_new_functions(module: ModuleType, old: Record, new: Record) -> bool:
+    """Return whether the code of each edited function is found in the module."""
+    known = [(code.co_qualname, _describe(code)) for code in _list_nested(_compile(old.source))]
+    for function in _list_functions(module):
+        known += [(code.co_qualname, _describe(code)) for code in (function.__code__, *_list_nested(function.__code__))]
+    functions = (code for code in _list_nested(_compile(new.source)) if code.co_flags & CO_OPTIMIZED)
+    return all((code.co_qualname, _describe(code)) in known for code in functions)
 
 
 def _find_setting(module: ModuleType) -> str | None:

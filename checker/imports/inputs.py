@@ -98,7 +98,7 @@ class Inputs:
             yield self._report_change(f"may be older than {min(closed).name}")
         elif changed:  # an open database changes all the time, and the module may have copied nothing from it
             yield Finding(Doubt.UNKNOWN, f"may be older than {min(changed).name}")
-        elif reach.reads_files and not files:
+        elif reach.reads_files and not (reach.names_its_file and any(file.name != ".env" for file in files)):
             yield Finding(Doubt.UNKNOWN, "may be older than the files that it has read")
 
     def _seems_read_as_it_is(self, file: Path) -> bool:

@@ -9,6 +9,7 @@ import sys
 import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
+from dis import opmap
 from functools import lru_cache
 from pathlib import Path
 from types import CodeType, FunctionType, ModuleType
@@ -24,7 +25,11 @@ READING_CALL = re.compile(
     r"open|read(_\w+)?|load(txt|_\w+)?|exists|is_?file|connect|parse|dotenv_values|r?glob|listdir|iterdir"
     r"|genfromtxt|from(file|regex)|memmap"
 )
-WRITING_CALL = re.compile(r"write(_\w+|lines)?|dump|save\w*|unlink|remove|rmtree|rename|touch|commit|(create|drop)_all")
+WRITING_CALL = re.compile(
+    r"write(_\w+|lines)?|dump|save\w*|unlink|remove|rmtree|rename|touch|commit|(create|drop)_all"
+    r"|execute(many|script)|to_sql"
+)
+READING_SQL = re.compile(r"\s*select\s", re.IGNORECASE)
 WRITING_SQL = re.compile(r"\s*(alter|create|delete|drop|insert|replace|update)\s", re.IGNORECASE)
 WRITING_MODE = re.compile(r"[wax][bt+]{0,2}")
 WITHOUT_INPUT = frozenset(
@@ -50,6 +55,7 @@ class Reach:
         """The globals of the user's modules."""
         self._values: dict[int, Any] = {}
         self._owners: list[Any] = []
+        self._assigns_items = self._enters_function = False
         self._calls = any(isinstance(node, ast.Call) for node in ast.walk(statement.node))
         imports = [name for _, name in list_imports(statement.node, look_up(module, "__package__"))]
         for name in [statement.origin] if statement.origin else imports:  # the latter may stand in a `try`
@@ -70,6 +76,7 @@ class Reach:
 
     def _read_code(self, code: CodeType, module: ModuleType) -> None:
         self.names.update(code.co_names)
+        self._assigns_items |= opmap["STORE_SUBSCR"] in code.co_code[::2]
         if not any(owner is module for owner in self._owners):
             self._owners.append(module)
         for constant in code.co_consts:
@@ -95,6 +102,7 @@ class Reach:
         elif not self._calls:
             return
         elif type(value) is FunctionType and belongs_to_user(home):
+            self._enters_function = True
             self._read_code(value.__code__, home)
         elif look_up(value, "__wrapped__") is not None:
             self._owners.append(value)
@@ -106,6 +114,24 @@ class Reach:
     def mentions(self, name: object) -> bool:
         """Return whether a name occurs, as that of a variable or as a string."""
         return name in self.names or name in self.strings
+
+    def may_change(self, container: object, name: object) -> bool:
+        """Return whether the statement may change a container, or the variable or attribute of this name."""
+        is_reflective = not self.names.isdisjoint({"setattr", "vars", "__dict__"})
+        return is_reflective or id(container) in self._values or self.mentions(name)
+
+    @property
+    def writes_environment(self) -> bool:
+        """Whether the statement may set environment variables, itself or by a library that loads them from a file."""
+        assigns = self._assigns_items or not self.names.isdisjoint({"setdefault", "update", "putenv"})
+        return (self.reads_environment and assigns) or bool(self.reads_files and self.libraries)
+
+    @property
+    def names_its_file(self) -> bool:
+        """Whether the statement is so simple that a file which it names is the one that it reads."""
+        choices = (ast.BoolOp, ast.IfExp, ast.JoinedStr, ast.comprehension, ast.For, ast.If, ast.Try, ast.List)
+        has_choice = any(isinstance(node, choices) for node in ast.walk(self._node))
+        return not (has_choice or self._enters_function or "connect" in self.names)  # a database has several files
 
     @property
     def reads_environment(self) -> bool:
@@ -123,7 +149,8 @@ class Reach:
     def writes_files(self) -> bool:
         """Whether the name or the mode of a call suggests that it changes a file."""
         has_mode = "open" in self.names and any(map(WRITING_MODE.fullmatch, self.strings))
-        has_sql = any(map(WRITING_SQL.match, self.strings)) and any("execute" in name for name in self.names)
+        is_query = any(map(READING_SQL.match, self.strings)) and not any(map(WRITING_SQL.match, self.strings))
+        has_sql = "execute" in self.names and not is_query
         return self._calls and (has_mode or has_sql or any(map(WRITING_CALL.fullmatch, self.names)))
 
     @property

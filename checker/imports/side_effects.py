@@ -49,27 +49,23 @@ def _confine_items(scope: Scope, saved: Saved) -> None:
     """Let the scope own the changes of the saved containers that the job's files seem to have made."""
     reaches = cache(lambda: list_reaches(module for module in scope.modules.values() if module in scope.own))
 
-    def claim(name: object) -> bool:
-        if active_count() > 1 and not any(reach.mentions(name) for reach in reaches()):
+    def claim(container: object, name: object) -> bool:
+        if active_count() > 1 and not any(reach.may_change(container, name) for reach in reaches()):
             return False  # another thread has made it
         scope.assigned.add(name)
         return True
 
-    def is_set_by_files(variable: str) -> bool:
-        """A library that sets a variable when it is imported stays imported, and so needs it after the job."""
-        loaders = (reach for reach in reaches() if reach.reads_files and (reach.reads_environment or reach.libraries))
-        return any(loaders) or any(reach.mentions(variable) for reach in reaches())
-
     for container, before, variable in saved.values():
         if type(container) in (list, set):
-            if list(map(id, container)) != list(map(id, before)) and claim(variable):
+            if list(map(id, container)) != list(map(id, before)) and claim(container, variable):
                 scope.on_switch.append(partial(_exchange_items, container, before))
             continue
         for key, value in list(read_table(container).items()):
             if container is os.environ:
-                is_changed = before.get(key) != value and is_set_by_files(key)
+                # A library that sets a variable when it is imported stays imported, and so needs it after the job.
+                is_changed = before.get(key) != value and any(reach.writes_environment for reach in reaches())
             else:
-                is_changed = before.get(key, MISSING) is not value and claim(variable or key)
+                is_changed = before.get(key, MISSING) is not value and claim(container, variable or key)
             # The first use of a lazy import assigns too, and would tie the caller to a module of this job.
             if is_changed or type(value) is LAZY_IMPORT:
                 scope.own_entry(container, key, before)

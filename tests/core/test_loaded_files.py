@@ -330,10 +330,12 @@ def test_an_edit_gets_a_note_if_another_process_has_cached_its_bytecode(notebook
 
 
 def test_a_module_that_creates_its_tables_is_not_run_again(notebook):
-    reset = "db = sqlite3.connect('app.db'); db.executescript('DROP TABLE IF EXISTS t; CREATE TABLE t (n)'); db.close()"
+    write({"schema.sql": "DROP TABLE IF EXISTS t; CREATE TABLE t (n)"})
+    reset = "db = sqlite3.connect('app.db'); db.executescript(open('schema.sql').read()); db.close()"
     write({"settings.py": f"import sqlite3\nSTRICT = 1\n{reset}", "mine.py": IMPORTS["a name"][1]})
     importlib.import_module("settings")
     with closing(sqlite3.connect("app.db", isolation_level=None)) as database:
+        assert verdict("mine.py") == "holds"
         database.execute("INSERT INTO t VALUES (7)")
     assert verdict("mine.py") == "holds"
     with closing(sqlite3.connect("app.db")) as database:
@@ -354,6 +356,48 @@ def test_a_module_that_runs_only_once_sets_its_variables_for_each_job(notebook, 
     write({"settings.py": f"{ONLY_ONCE}\nimport os; os.environ['LEVEL'] = '0'", "level": "1"})
     write({"mine.py": tuned("import os, settings", strict="int(os.getenv('LEVEL', 1))")})
     assert [verdict("mine.py") for _ in range(3)] == ["violated"] * 3 and "LEVEL" not in os.environ
+
+
+@pytest.mark.every_change
+@pytest.mark.parametrize(
+    ("text", "old", "new"),
+    [
+        (
+            "import functools\nclass A:\n @functools.cached_property\n def n(self): return 1\nf = lambda: A().n",
+            "1",
+            "0",
+        ),
+        ("def hide(g): return lambda: g()\n@hide\ndef f(): return 1", "1", "0"),
+        ("def g(n=1): pass\ndef h(n=0): pass\ndef f(n=1): return n", "f(n=1)", "f(n=0)"),
+        ("N = 0\nN = 1\nf = lambda: N", "N = 0\nN = 1", "N = 1\nN = 0"),
+    ],
+    ids=["cached-property", "decorated", "default", "order"],
+)
+def test_an_edit_counts_although_no_difference_is_seen_in_memory(notebook, text, old, new):
+    write({"settings.py": text, "mine.py": tuned("import settings", strict="settings.f()")})
+    importlib.import_module("settings")
+    assert verdict("mine.py") == "holds"
+    write({"settings.py": text.replace(old, new)})
+    assert verdict("mine.py") == "violated"
+
+
+@pytest.mark.every_change
+@pytest.mark.parametrize(
+    "top",
+    [
+        "from settings import TABLE as alias; alias[0] = 1",
+        "import settings; setattr(settings, 'strict'.upper(), 1)",
+        "import os; os.environ['level'.upper()] = '1'",
+    ],
+    ids=["alias", "setattr", "environment"],
+)
+def test_an_indirect_assignment_ends_with_its_job_beside_an_idle_thread(notebook, top):
+    write({"settings.py": "STRICT, TABLE = 0, {0: 0}", "mine.py": top})
+    settings, has_ended = importlib.import_module("settings"), threading.Event()
+    threading.Thread(target=has_ended.wait, daemon=True).start()
+    run_file(Path("mine.py"))
+    has_ended.set()
+    assert (settings.STRICT, settings.TABLE, os.getenv("LEVEL")) == (0, {0: 0}, None)
 
 
 def test_a_job_does_not_undo_what_another_thread_assigns(notebook):
