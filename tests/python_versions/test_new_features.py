@@ -21,7 +21,7 @@ from precede.checker.runtime.codec import Codec
 from precede.checker.runtime.model_code import ModelCode
 from precede.checker.runtime.step_records import _write_canonically
 from precede.checker.spark.session import _silence_loggers
-from precede.checker.support.errors import ModelError, SpecificationError, UsageError
+from precede.checker.support.errors import ModelError, SpecificationError
 from precede.checker.tlc.codegen.source.algorithm import translate_model
 from precede.models.introspection import FROZEN_DICT
 
@@ -183,11 +183,11 @@ def test_an_edit_behind_a_lazy_import_of_the_caller_is_followed(is_used):
 
 
 @since(15)
-def test_a_setting_of_a_lazily_imported_name_is_not_dropped():
+def test_a_setting_of_a_lazily_imported_name_is_not_dropped_in_silence():
     importlib.import_module("lazily").caught_up = lambda state, packet: True
     edit("lazily", "before", "stamp")
-    with pytest.raises(UsageError, match=r"your setting of lazily\.caught_up"):
-        check("lazily.py:Right", sends=2)
+    result = check("lazily.py:Right", sends=2)
+    assert result.holds and "importing lazily anew, without any settings of yours" in result
 
 
 @pytest.mark.parametrize("kind", ["types.MappingProxyType", pytest.param("frozendict", marks=since(15))])
