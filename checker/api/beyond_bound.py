@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from functools import cached_property
+from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -20,7 +21,7 @@ from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading.model_frames import limit_model_calls
-from precede.checker.core.property_records import MINIMALITY
+from precede.checker.core.property_records import MINIMALITY, RECORDS
 from precede.checker.core.result import Counterexample, Result
 from precede.checker.render.report import CONTROL_CHARACTERS, STYLES, fit_lines
 from precede.checker.search.outcome import CheckOutcome
@@ -35,8 +36,9 @@ if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
     from precede.checker.search.beyond import LargerBound, Sample
 
-REPEATED_FIELDS = ACCEPTED[Mode.DIRECTED] - {"model", "processes", "sends", "search", "time_limit"}
-"""The user's options that the command for a failing run repeats."""
+REPEATED_FIELDS = ACCEPTED[Mode.DIRECTED] - {"model", "processes", "sends", "search", "runs", "time_limit"}
+"""The user's options that the command for a failing random run repeats."""
+SAMPLE_FIELDS = ("processes", "sends", "runs", "hops")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -49,7 +51,7 @@ class OutcomeWithSamples(CheckOutcome):
     @cached_property
     def samples(self) -> list[Sample]:
         """The samples, within the time that the check has left. Only the last one can have a failure."""
-        from precede.checker.search.beyond import list_larger_bounds, sample_beyond
+        from precede.checker.search.beyond import list_larger_bounds, sample_beyond, share_runs
 
         problem, options = self.problem, self.options
         if not problem.calls.has_facts():  # then no single run decides Minimality
@@ -57,9 +59,11 @@ class OutcomeWithSamples(CheckOutcome):
         larger = list_larger_bounds(problem, options.processes is not None) if problem.properties else []
         if PAPER in options.properties:
             larger = list(filter(self._keeps_promises, larger))
+        if options.runs:
+            larger = share_runs(larger, options.runs)
         watch = LimitMonitor(Limits(seconds=options.time_limit, spent=self.result.seconds), None)
         with limit_model_calls(options.answer_limit), self.progress or nullcontext(), watch:
-            return sample_beyond(problem, larger, watch, text_callback(self.progress))
+            return sample_beyond(problem, larger, options.seed, watch, text_callback(self.progress))
 
     def _keeps_promises(self, larger: LargerBound) -> bool:
         """Return whether the model's paper promises as much for this many processes. A threshold may be too small."""
@@ -83,19 +87,30 @@ class OutcomeWithSamples(CheckOutcome):
             yield Text()
             yield from self.failure_lines(self.failed_sample)
             return
-        passed = [sample.bound for sample in self.samples if not sample.stopped]
-        if passed:
-            runs = counted(sum(bound.runs for bound in passed), "run")
-            sizes = f"{passed[0].sends} sends"
-            if passed[-1].processes > self.problem.bounds.processes:
-                sizes += f" or {passed[-1].processes} processes"
-            yield Text(f"also sampled {runs} with up to {sizes}: none fails")
+        if tried := [*self._describe_chains(), *self._describe_random_runs()]:
+            yield Text(f"also tried {', and '.join(tried)}: none fails")
         elif self.options.strict and not self.samples:
             yield Text("no run beyond the bound was sampled")
         for sample in self.samples:
             if sample.stopped:
                 reason = CONTROL_CHARACTERS.sub("\ufffd", sample.stopped)
                 yield Text(f"not sampled with {sample.bound.processes} processes, {sample.bound.sends} sends: {reason}")
+
+    def _describe_chains(self) -> Iterator[str]:
+        """Yield the length up to which every chain was tried, and the number of the other chains that were."""
+        samples = [sample for sample in self.samples if sample.bound.hops and not sample.stopped]
+        whole = list(takewhile(lambda sample: sample.is_whole, samples))
+        if whole and (hops := whole[-1].bound.hops):
+            yield f"every chain of up to {counted(hops, 'hop')}"
+        if others := sum(sample.bound.runs for sample in samples[len(whole) :]):
+            yield counted(others, "longer chain" if whole else "chain")
+
+    def _describe_random_runs(self) -> Iterator[str]:
+        if passed := [sample.bound for sample in self.samples if not (sample.bound.hops or sample.stopped)]:
+            sizes = f"{passed[0].sends} sends"
+            if passed[-1].processes > self.problem.bounds.processes:
+                sizes += f" {'or' if len(passed) > 1 else 'and'} {passed[-1].processes} processes"
+            yield f"{counted(sum(bound.runs for bound in passed), 'random run')} with up to {sizes}"
 
     def bound_lines(self) -> Iterator[str | Text]:
         """Yield the text of the exhaustive search alone."""
@@ -118,11 +133,20 @@ class OutcomeWithSamples(CheckOutcome):
         yield from fit_lines(["", Text(advice, style="bold red"), self.suggest_limit(sample)])
 
     def suggest_limit(self, sample: Sample) -> str:
-        """Say how to keep the samples within the number of processes or sends that the failing run exceeds."""
+        """Say up to which bound the model holds, and only then how to keep the samples within it.
+
+        Few models are made for a number of sends, so that advice would mostly hide a bug. It is given only where a
+        limit is likely: for an exception, as of a full array, or for a user's property.
+        """
         bounds, (processes, _) = self.problem.bounds, _measure(sample)
+        held = f"it holds with {bounds.processes} processes and up to {counted(bounds.sends, 'send')}"
         name = "processes" if processes > bounds.processes else "sends"
         limit = getattr(bounds, name)
-        advice = f"if it is made for only {limit} {name}, write `{name} = {limit}` in the class"
+        violation = sample.failure.violation if sample.failure and not sample.error else None
+        if name == "sends" and violation and violation.property in RECORDS:
+            return f"{held}, so a bound of that size hides this bug"
+        advice = f"{held}. This failure is a bug, unless it is made for only {limit} {name}"
+        advice += f": then write `{name} = {limit}` in the class"
         if self.options.strict and name == "sends":
             return advice
         return f"{advice}, or give {f'--{name} ' if self.progress else f'{name}='}{limit}"
@@ -130,20 +154,26 @@ class OutcomeWithSamples(CheckOutcome):
     def _format_command(self, bound: LargerBound) -> str:
         """Return the command that takes the runs of a sample; the Python call, if it needs a class or a function."""
         options = self.options
+        # A directed search has no chains, so for those the same check is repeated with --strict.
+        keywords, arguments = ({"strict": True}, ["--strict"]) if bound.hops else (bound.options, bound.arguments)
+        repeated = REPEATED_FIELDS | {"processes", "sends", "runs"} if bound.hops else REPEATED_FIELDS
         if not isinstance(options.model, str | Path) or any(map(callable, options.properties)):
-            return f"check(..., {', '.join(f'{name}={value!r}' for name, value in bound.options.items())})"
+            return f"check(..., {', '.join(f'{name}={value!r}' for name, value in keywords.items())})"
         words = ["precede", "check", str(options.model)]
-        for name in filter(REPEATED_FIELDS.__contains__, changed_fields(options)):
+        for name in filter(repeated.__contains__, changed_fields(options)):
             flag, value = flag_of(options, name), getattr(options, name)
             for item in value if isinstance(value, tuple) else [value]:
                 words += [flag] if item is True else [flag, str(item)]
-        return format_command(*words, *bound.arguments)
+        return format_command(*words, *arguments)
 
     def as_json(self) -> dict[str, Any]:
         """Return the document of `--json`, with the field `beyond`."""
         if not self.samples:
             return super().as_json()
-        samples = [sample.bound._asdict() | {"stopped": sample.stopped} for sample in self.samples]
+        samples = [
+            {name: getattr(sample.bound, name) for name in SAMPLE_FIELDS} | {"stopped": sample.stopped}
+            for sample in self.samples
+        ]
         failure = self._describe_failure(self.failed_sample) if self.failed_sample else None
         return super().as_json() | {"beyond": {"samples": samples, "failure": failure}}
 

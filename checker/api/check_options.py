@@ -83,8 +83,6 @@ ACCEPTED = {
     Mode.DIRECTED: _BOUNDS_AND_FAULTS | _PROGRAM | {"search", "runs", "seed", "properties"},
 }
 """The fields that each special mode uses. It refuses the others, so that no option is silently ignored."""
-ONLY_IN = {"steps": Mode.Z3, "runs": Mode.DIRECTED}
-"""The fields that need one special mode."""
 PROGRAM_FIELDS = ("program", "merge_states", "black_box", "timers", "atomic", "answer_limit")
 REPLICA_FIELDS = ("operations", "writers", "reloads", "known")
 MAX_WORKERS = 256
@@ -235,13 +233,14 @@ class CheckOptions(LimitOptions, ProblemOptions):
         get_args(SearchOrder),
         section=Section.SEARCH,
     )
-    seed: int = option(0, "Seed of --search random and directed.", SEED, "N", section=Section.SEARCH)
+    seed: int = option(0, "Seed of --search random and directed, and of --strict.", SEED, "N", section=Section.SEARCH)
     walks: int = option(
         SearchOptions.walks, "The number of runs that --search random tries.", Integer(1), "N", section=Section.SEARCH
     )
     runs: int | None = option(
         None,
-        f"With --search directed: the most runs to try.  [default: {DEFAULT_RUNS}]",
+        "With --search directed or --strict: the most random runs to try.  "
+        f"[default: {DEFAULT_RUNS}; with --strict, up to 250]",
         Integer(1),
         "N",
         section=Section.SEARCH,
@@ -290,9 +289,10 @@ class CheckOptions(LimitOptions, ProblemOptions):
             if self.search == "bfs":  # the default of earlier releases, so existing callers may pass it in any mode
                 accepted = accepted | {"search"}
             refuse_other_options(self, accepted, f"cannot be used with {mode.value}")
-        for name, needed in ONLY_IN.items():
-            if needed is not mode:
-                refuse_options(self, [name], f"needs {needed.value}")
+        if mode is not Mode.Z3:
+            refuse_options(self, ["steps"], f"needs {Mode.Z3.value}")
+        if mode is not Mode.DIRECTED and not self.strict:
+            refuse_options(self, ["runs"], f"needs {Mode.DIRECTED.value} or --strict")
         if self.sends == "auto" and (mode is not Mode.EXPLORE or self.search == "random"):
             raise UsageError(f"--sends auto cannot be used with {mode.value or '--search random'}; give a number")
         if self.strict:
@@ -458,7 +458,8 @@ class CheckOptions(LimitOptions, ProblemOptions):
         if self.search == "random":
             refuse_options(self, ["max_states"], "cannot be used with --search random, which has --walks instead")
         else:
-            refuse_options(self, ["seed"], "needs --search random or --search directed")
+            if not self.strict:
+                refuse_options(self, ["seed"], "needs --search random, --search directed or --strict")
             refuse_options(self, ["walks"], "needs --search random")
         order = "bfs" if self.search == "auto" else self.search
         if order != "bfs":
@@ -470,7 +471,7 @@ class CheckOptions(LimitOptions, ProblemOptions):
             order=order,
             keep="fingerprints" if self.fingerprints else "rows",
             symmetry=self.symmetry,
-            seed=self.seed,
+            seed=SearchOptions.seed if self.strict else self.seed,  # with --strict, it is only for the samples
             walks=self.walks,
             ends_early=self.search != "random" or self.may_end_sampling_early,
             assume_symmetry=self.assume_symmetry,

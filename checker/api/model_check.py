@@ -285,7 +285,7 @@ def check(
 
     If your own model holds and `sends` is not given, a few runs beyond the bound are sampled. `beyond["failure"]`
     describes one that fails, or is None, and `trace` has that run. The verdict stays that of the bound, unless you give
-    `strict=True`, which samples even with `sends`.
+    `strict=True`, which samples even with `sends`, and takes `runs` and `seed`.
 
     `sends="auto"` checks 1, 2, ... sends until a violation or a limit (by default 60 seconds), and answers for the last
     bound that it finished. If a limit stops any other check, `completed` has the largest bound that was finished.

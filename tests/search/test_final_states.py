@@ -10,7 +10,7 @@ from precede.checker.core.problem_options import build_problem
 from precede.checker.core.trace.replay import replay
 from precede.checker.search import reduction
 from precede.checker.support.errors import ModelError, PropertyError, SpecificationError, UsageError
-from precede.models import Model, Packet, Step
+from precede.models import Model, Packet, Signal, Step
 from tests.common.oracles.reference_explorer import ReferenceExplorer, all_sent, live_processes
 from tests.common.oracles.reference_verdicts import Verdicts
 
@@ -41,6 +41,26 @@ class TicksAfterTwo(Counts):
         return Step(state) if state == 2 else None
 
 
+class Toggles(Counts):
+    def internal(self, state):
+        return Step(-state) if abs(state) == 2 else None
+
+
+class TicksOrCounts(Counts):
+    def internal(self, state):
+        return [Step(state), Step(3)] if state == 2 else None
+
+
+class Reminds(Counts):
+    """A receiver sends itself a signal, and sends it again for as long as its count is odd."""
+
+    def receive(self, state, packet):
+        return Step(state + 1, (Signal(packet.to, packet.to, None),) if state == 0 else (), (packet.message,))
+
+    def signal(self, state, signal):
+        return Step(state, (signal,) if state % 2 else ())
+
+
 class MayTick(Counts):
     hooks = ("optional",)
 
@@ -56,8 +76,15 @@ def drained(final_states):
     return all(not state["buffer"] for state in final_states)
 
 
+def has_ended(oracle, state):
+    def visible(state):
+        return [local._replace(last=()) for local in state.locals], state.network
+
+    return all(visible(after) == visible(state) for _, after in oracle.progress(state, False))
+
+
 def has_endless_run(oracle):
-    steps = {state: oracle.progress(state, True) for state, moves in oracle.enabled.items() if moves}
+    steps = {state: oracle.progress(state, True) for state in oracle.enabled if not has_ended(oracle, state)}
     graph = nx.DiGraph((state, after) for state in steps for _, after in steps[state] if after in steps)
     for states in nx.strongly_connected_components(graph):
         taken = {label for state in states for label, after in steps[state] if after in states}
@@ -72,7 +99,9 @@ def has_endless_run(oracle):
      {"channel": "rendezvous"}, {"channel": "fifo", "processes": 3}],
     ids=str,
 )  # fmt: skip
-@pytest.mark.parametrize("model", [Counts, TicksAfterOne, TicksAfterTwo, MayTick, "bss", "flooding"])
+@pytest.mark.parametrize(
+    "model", [Counts, TicksAfterOne, TicksAfterTwo, Toggles, TicksOrCounts, Reminds, MayTick, "bss", "flooding"]
+)
 @pytest.mark.every_change
 def test_each_search_sees_the_quiescent_states_of_the_reference(model, options, monkeypatch):
     def noted(final_states):
@@ -87,7 +116,7 @@ def test_each_search_sees_the_quiescent_states_of_the_reference(model, options, 
     options = {"processes": 2, "sends": 2, "workers": 1} | options
     explorer = ReferenceExplorer(build_problem(model).calls.model, check(model, **options).result.bounds)
     oracle = Verdicts(explorer, explorer.explore())
-    ends = {state for state, moves in oracle.enabled.items() if not moves}
+    ends = {state for state in oracle.enabled if has_ended(oracle, state)}
     shortest = oracle.distance(lambda state: state in ends and not agree(read(state)))
     for search in ({}, {"search": "dfs"}, {"fingerprints": True}):
         seen = set()
@@ -96,7 +125,12 @@ def test_each_search_sees_the_quiescent_states_of_the_reference(model, options, 
         assert result.verdict == ("holds" if any(map(all_sent, ends)) else "incomplete")
         if "if there are any" not in result or "fingerprints" not in search:
             assert ("never end" in " ".join(result.restrictions)) == (result.holds and has_endless_run(oracle))
-    assert check(model, property=agree, **options).properties["agree"].trace_length == shortest
+    result = check(model, property=agree, **options)
+    assert result.properties["agree"].trace_length == shortest
+    assert shortest is None or "at the end of this run" in result  # a single run sees that end too
+    seen = set()
+    check(model, property=noted, search="random", walks=20, **options)
+    assert seen <= set(map(read, ends))
 
 
 @pytest.mark.parametrize("search", ["auto", "dfs", "random", "directed"])

@@ -131,7 +131,10 @@ def _find_deciding_step(trace: Trace) -> int | None:
     if trace.failing_next_step:
         return len(trace.steps) + 1
     if trace.reasons:
-        return trace.reasons[0].step
+        from precede.checker.core.explanation.reason_text import explain_messages
+
+        tested = (one.tested for one in explain_messages(trace)[:1] if one.tested is not None)
+        return next(tested, trace.reasons[0].step)  # the first explanation may be about a later step that drops it
     numbered = enumerate(trace.steps[: trace.violated_after], 1)
     return max((number for number, step in numbered if not isinstance(step.event, FaultEvent)), default=0)
 

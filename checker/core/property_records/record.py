@@ -33,7 +33,7 @@ class Kind(Enum):
     INVARIANT = auto()
     """Every state."""
     AT_QUIESCENCE = auto()
-    """The quiescent states, in which only new sends are possible. A run that goes on for ever does not violate it."""
+    """The states in which only new sends can change anything. A run that goes on for ever does not violate it."""
     LIVENESS = auto()
     """The quiescent states, and those of a fair cycle if all of them have the finding."""
 

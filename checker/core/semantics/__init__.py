@@ -94,6 +94,33 @@ class Run(System):
             raise _impossible(f"fault {event.kind}", f"faults are {', '.join(FAULT_KINDS)}")
         return self._process_fault(event) if event.kind in ("crash", "restart") else self._packet_fault(event)
 
+    def has_ended(self) -> bool:
+        """Return whether the system is quiescent, apart from steps that change nothing, such as an idle poll."""
+        receivable = []
+        for transit in filter(self.receivable, self.in_transit.values()):
+            # A receipt leaves the network as it is only if it transmits its packet again.
+            if any(
+                [packet.to for packet in step.packets] != [transit.packet.to] for step in self._receive_steps(transit)
+            ):
+                return False
+            receivable.append(transit)
+        if any(map(self._why_not_arrive, receivable)) or self.stopped_timers():
+            return False
+        if self.scenario is not None and self.enabled_sends():
+            return False
+        forced: tuple[Event, ...] = (*self.enabled_receives(), *self.forced_internals(), *self.enabled_joints()
+        return all(map(self._changes_nothing, forced))
+        )
+
+    def _changes_nothing(self, event: Event) -> bool:
+        after = self.branch()
+        after.take(event)
+        return after._visible_state() == self._visible_state()
+
+    def _visible_state(self) -> tuple[object, ...]:
+        """Return the model's states, the causal pasts and the network, without what only the checker keeps."""
+        return [*map(self.calls.freeze_state, self.states.values())], self.pasts, self._network_key()
+
     def _send(self, event: SendEvent) -> StepTaken:
         p, dests = event.process, event.dests
         message = self._next_message(p, dests)

@@ -1,7 +1,7 @@
 """Evaluates properties after each step of a `Run`, on only the parts that the step changed.
 
 Replay and the random searches use it. A user's property has a `kind`, which says whether it is evaluated on each state
-of a process, each packet, each step, each global state or each quiescent one.
+of a process, each packet, each step, each global state or each one in which a run has ended.
 """
 
 from __future__ import annotations
@@ -78,7 +78,7 @@ class Monitor:
             if item.kind == "state":
                 cases = ({"process": p, "state": run.locals[p].state, "past": run.locals[p].past} for p in live)
                 yield from self._evaluate(item, run, cases)
-            elif item.kind == "global" or (item.kind == "final-state" and _is_quiescent(run)):
+            elif item.kind == "global" or (item.kind == "final-state" and _has_ended(run)):
                 states = tuple(run.states.values())
                 whole = {"states": states, "final_states": states, "pasts": tuple(run.pasts.values())}
                 yield from self._evaluate(item, run, [whole | {"deliveries": run.deliveries}])
@@ -140,8 +140,8 @@ class Monitor:
                 return
 
 
-def _is_quiescent(run: Run) -> bool:
+def _has_ended(run: Run) -> bool:
     try:
-        return not run.moves()
+        return run.has_ended()
     except ModelError:  # there is a next step, and its failure is reported when it is taken
         return False

@@ -216,10 +216,8 @@ class GuidedSearch:
     def _walk(self, run: Run) -> Walk:
         """Take the steps that the seed has for the next run. Raises the failure of the model or a property."""
         number = self.statistics.runs + 1
-        rng = Random(f"{self.seed} {number}")
         properties = tuple(self._undecided.values())
-        biases = draw_biases(self.bounds, rng, list_own_steps(self.calls), number)
-        walk = Walk(run, Monitor(properties), biases, rng, self._on_step)
+        walk = self._plan_walk(run, Monitor(properties), number, Random(f"{self.seed} {number}"))
         try:
             walk.execute()
         except (ImpureModel, UnknownMessage):
@@ -229,6 +227,11 @@ class GuidedSearch:
             failure = replay_failure(self.calls, self.bounds, self._scenario, properties, schedule, error)
             raise failure from failure.__cause__
         return walk
+
+    def _plan_walk(self, run: Run, monitor: Monitor, number: int, rng: Random) -> Walk:
+        """Return the walk for the run with this `number`, before its first step."""
+        biases = draw_biases(self.bounds, rng, list_own_steps(self.calls), number)
+        return Walk(run, monitor, biases, rng, self._on_step)
 
     def _count_events(self, walk: Walk) -> None:
         """Add a run's events to the statistics, and the instances of the properties that it has checked."""

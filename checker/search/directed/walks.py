@@ -229,16 +229,19 @@ class Walk:
                 event = resolver.resolve(intent)
                 if event is not None and self._try_event(event):
                     resolver.record(intent)
-            if not self._biases.is_uniform:
-                while len(self.senders) < self._biases.sends and self._send_lazily():
-                    pass
-                if self._biases.is_prompt:
-                    self._settle(self._try_timely_step)
-                    self._act_on_moments(inf)
-                self._withheld.discard("late")
-                for process in self._rng.sample(self.run.processes, len(self.run.processes)):
-                    self._take_inbox(process, self._list_inbox(process), p_disorder=0.9)
-            self._finish_uniformly()
+            self._take_steps()
+
+    def _take_steps(self) -> None:
+        if not self._biases.is_uniform:
+            while len(self.senders) < self._biases.sends and self._send_lazily():
+                pass
+            if self._biases.is_prompt:
+                self._settle(self._try_timely_step)
+                self._act_on_moments(inf)
+            self._withheld.discard("late")
+            for process in self._rng.sample(self.run.processes, len(self.run.processes)):
+                self._take_inbox(process, self._list_inbox(process), p_disorder=0.9)
+        self._finish_uniformly()
 
     def _send_lazily(self) -> bool:
         """Choose the next sender, let it catch up, and send. Return False if nothing at all can happen."""

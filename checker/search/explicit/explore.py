@@ -233,7 +233,7 @@ def _name_endless_runs(search: Search) -> dict[str, str]:
 
 
 def _describe_endless_runs(search: Search) -> str | None:
-    """Describe the fair runs that are never quiescent again; None if there are none."""
+    """Describe the fair runs that never end; None if there are none."""
     unknown = "runs that never end, if there are any"
     if search.monitor.global_monitor.has_stopped_timers:
         return "the runs that do not end within --timers"

@@ -48,6 +48,7 @@ RESULT = Format(
         "beyond.samples[].processes": (int, "its processes"),
         "beyond.samples[].sends": (int, "the most sends of a run"),
         "beyond.samples[].runs": (int, "the runs that were taken"),
+        "beyond.samples[].hops": (Added[int | None], "if these runs are chains, their hops; null for random runs"),
         "beyond.samples[].stopped": (str | None, "why it was given up, such as the time limit; or null"),
         "beyond.failure": (dict | None, "a run that fails, or null; it decides the `verdict` only with `--strict`"),
         "beyond.failure.property": (str, "the property that it violates; NoFailure for an exception"),

@@ -85,7 +85,7 @@ def _check_exercise(terminal: Terminal, exercise: Exercise, model: str) -> Answe
             return Answer("open", "Not solved", [output], f"The properties hold, but with a warning: {summary}.")
         passed.append(output)
     # Unlike other models, an answer must run with any number of processes. It is small, and can afford more runs.
-    for bound in (MORE_SENDS._replace(runs=3 * MORE_SENDS.runs), MORE_PROCESSES):
+    for bound in (MORE_SENDS._replace(runs=3 * MORE_SENDS.runs), MORE_PROCESSES._replace(runs=20)):
         output = terminal.run(["check", model, *exercise.proof, *bound.arguments, "--open"])
         if output.code != INCOMPLETE or output.result.get("runs") != bound.runs:
             return _describe_output(output)

@@ -145,11 +145,11 @@ def find_lasso(search: Search, halves: list[StateStore], split: bool, bit: int |
 
 
 def find_endless_run(search: Search, halves: list[StateStore], split: bool) -> Lasso | None:
-    """Return a fair cycle without a quiescent state, or None. The arguments are as for `find_lasso`."""
+    """Return a fair cycle in whose states no run ends, or None. The arguments are as for `find_lasso`."""
     stored = StoredStates(halves[0], halves[1], split)
     edges = _collect_edges(search, search.space.kernel_tables, stored, of_all=True)
     must_move = np.zeros(stored.count_numbers(), bool)
-    must_move[edges.source[edges.duty != NO_DUTY]] = True
+    must_move[edges.source[(edges.duty != NO_DUTY) & (edges.target != edges.source)]] = True
     edges.target[~must_move[edges.source]] = OUTSIDE
     if np.all(edges.target == OUTSIDE):
         return None

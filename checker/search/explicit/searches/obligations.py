@@ -61,8 +61,11 @@ def list_obligations(space: SpaceTables, rows: Int32s, sources: Int32s, actions:
 
 @kernel
 def mark_pending_receipts(space: SpaceTables, rows: Int32s, is_pending: Bools) -> None:
-    """Mark the states in which a receipt is known to be enabled. It looks at the head of a queue only."""
-    system, packets, known_steps = space.system, space.packets, space.known_steps
+    """Mark the states in which a receipt that changes something is known to be enabled.
+
+    It looks at the head of a queue only. A receipt that transmits just its own packet again may change nothing.
+    """
+    system, packets, known_steps, steps = space.system, space.packets, space.known_steps, space.steps
     for number in range(len(is_pending)):
         row, channel = rows[number], -1
         for index in range(system.head, len(row)):
@@ -71,5 +74,9 @@ def mark_pending_receipts(space: SpaceTables, rows: Int32s, is_pending: Bools) -
                 break
             if not system.queued or packets.channel[packet] != channel:
                 slot = find_slot(known_steps.keys, pair_key(row[packets.to[packet]], packet))
-                is_pending[number] = known_steps.keys[slot] != np.uint64(0) and known_steps.values[slot] >= 0
+                if known_steps.keys[slot] != np.uint64(0) and known_steps.values[slot] >= 0:
+                    step = known_steps.values[slot]
+                    is_pending[number] = (
+                        steps.length[step] != 1 or space.local_packets.items[steps.first[step]] != packet
+                    )
             channel = packets.channel[packet]

@@ -320,7 +320,7 @@ class Search:
             else:
                 indices = np.arange(len(rows))
                 if kind is Kind.AT_QUIESCENCE:
-                    indices = monitor.select_final(rows, self._select_quiescent(rows, indices))
+                    indices = monitor.select_final(rows, self._select_quiescent(rows, indices, ignores_idle=True))
                 flags = monitor.evaluate(bit, rows[indices])
                 wrong, failing = indices[flags == bit], indices[flags == FAILED]
                 if len(failing):
@@ -332,19 +332,29 @@ class Search:
             if len(wrong):
                 self.record_violation(bit, site_at(int(wrong[0])))
 
-    def _select_quiescent(self, rows: Array, indices: Array) -> Array:
-        """Return those of the `indices` in `rows` at which fairness forces no step."""
+    def _select_quiescent(self, rows: Array, indices: Array, ignores_idle: bool = False) -> Array:
+        """Return those of the `indices` in `rows` at which fairness forces no step, or none that changes anything."""
         # Most states have a packet to receive, which shows without computing their successors.
         is_pending = np.zeros(len(indices), bool)
         mark_pending_receipts(self.space.kernel_tables, rows[indices], is_pending)
         indices = indices[~is_pending]
         # A `source` is a position in `indices`, which is what `delete` takes; it ignores repeated ones.
-        quiescent = np.delete(indices, self.progress_steps(rows[indices]).source)
+        steps = self.progress_steps(rows[indices])
+        moving = steps.source
+        if ignores_idle:
+            before = pad_states(rows[indices[moving]], steps.after.shape[1])
+            moving = moving[(self._visible_states(before) != self._visible_states(steps.after)).any(axis=1)]
+        quiescent = np.delete(indices, moving)
         if self.space.scenario is None:
             return quiescent
         # If the scenario holds back a packet, the script is stuck, and not the model.
         selected: Array = quiescent[[not self.held_by_scenario(row) for row in rows[quiescent]]]
         return selected
+
+    def _visible_states(self, rows: Array) -> Array:
+        """Return the model's states, the causal pasts and the network, without what only the checker keeps."""
+        space, locals_ = self.space, rows[:, : self.space.processes]
+        return np.hstack([space.locals.model[locals_], space.locals.past[locals_], rows[:, space.system.head :]])
 
     def refused_sends(self, rows: Array) -> Array:
         """Return a mask of the sends that the bound allows but the model refuses.
