@@ -108,9 +108,8 @@ class Run(System):
             return False
         if self.scenario is not None and self.enabled_sends():
             return False
-        forced: tuple[Event, ...] = (*self.enabled_receives(), *self.forced_internals(), *self.enabled_joints()
+        forced: tuple[Event, ...] = (*self.enabled_receives(), *self.forced_internals(), *self.enabled_joints())
         return all(map(self._changes_nothing, forced))
-        )
 
     def _changes_nothing(self, event: Event) -> bool:
         after = self.branch()
