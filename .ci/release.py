@@ -28,7 +28,7 @@ sys.path.insert(0, str(ROOT))
 
 from tests.common.support.journal import OUTCOMES, append_entry, read_journal  # noqa: E402
 from tests.common.support.sampling import EFFORT, SEED  # noqa: E402
-from tests.common.support.tiers import read_durations, write_durations  # noqa: E402
+from tests.common.support.tiers import DURATIONS_PATH, merge_durations, read_durations, write_durations  # noqa: E402
 
 PYTEST = (sys.executable, "-m", "pytest", "-q", "-m", "", "-p", "no:cacheprovider")
 DROPPED_PREFIXES = ("PYTEST_", "PYTHONOPTIMIZE", "PYTHONDONTWRITEBYTECODE")
@@ -130,12 +130,17 @@ def summarise(tests: list[str], results: dict[str, dict[str, Any]], subject: str
 
 
 def record_durations(results: dict[str, dict[str, Any]]) -> None:
-    """Update the durations of the tests that have passed, and forget those of tests that no longer exist."""
+    """Merge the times of the tests that have passed into the records, and forget the tests that no longer exist."""
     # CI draws its cases with the default seed and effort, and would take each one that lost its record for new.
-    tests = list_tests([], ENVIRONMENT | {"PRECEDE_TEST_SEED": "", "PRECEDE_TEST_EFFORT": ""})
-    passed = {test: result["seconds"] for test, result in results.items() if result["outcome"] == "passed"}
-    durations = read_durations() | passed
-    write_durations({test: durations[test] for test in tests if test in durations})
+    environment = ENVIRONMENT | {"PRECEDE_TEST_SEED": "", "PRECEDE_TEST_EFFORT": ""}
+    tests, long_tests = set(list_tests([], environment)), set(list_tests(["-m", "sweep"], environment))
+    recorded = {test: seconds for test, seconds in read_durations(DURATIONS_PATH).items() if test in tests}
+    passed = {test: result for test, result in results.items() if result["outcome"] == "passed" and test in tests}
+    measured = {test: result["seconds"] for test, result in passed.items()}
+    durations, held_back = merge_durations(recorded, measured, long_tests)
+    write_durations(durations, DURATIONS_PATH)
+    for test in held_back:
+        print(f"not recorded, since the test would change its tier: {measured[test]:.1f} {test}")
 
 
 def main() -> int:

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.common.support import tiers
+from tests.common.support.journal import append_entry
 from tests.common.support.pinned_failures import is_pinned
 from tests.common.support.sampling import EFFORT, SEED, draw_cases, fill_budget
 from tests.common.support.tiers import CI_SHARDS, STALE_IDS, find_shard, find_stale_ids, parse_ci_shard
@@ -157,6 +158,37 @@ def test_a_release_run_resumes_with_the_tests_that_have_not_passed(project, tmp_
     (tmp_path / "mended.mark").touch()
     summary = "2 passed, 0 failed, 1 skipped, 0 not run; 1 failed in an earlier attempt"
     assert release(tmp_path, "-n", workers) == (0, summary)
+
+
+@pytest.mark.slow
+def test_recording_only_raises_durations_and_moves_no_test_into_another_tier(project, tmp_path):
+    cases = {  # the record, the measured seconds, and the new record
+        "faster": (9.0, 0.1, 9.0),
+        "slower": (2.0, 5.0, 5.0),
+        "new": (None, 3.0, 3.0),
+        "cheap": (0.4, 0.9, 0.9),
+        "disturbed": (0.4, 1.5, 0.4),
+        "quick": (None, 3.0, None),
+        "removed": (7.0, 7.0, None),
+    }
+    ids = {name: f"tests/search/test_vital.py::test_{name}" for name in cases}
+    long_tests = [f"@pytest.mark.sweep\ndef test_{name}(): pass\n" for name in list(cases)[:5]]
+    (tmp_path / "tests/search").mkdir(parents=True)
+    (tmp_path / "tests/search/test_vital.py").write_text(f"import pytest\n{''.join(long_tests)}def test_quick(): pass")
+    file = tmp_path / "tests/durations.txt"
+    file.write_text("".join(f"{old} {ids[name]}\n" for name, (old, _, _) in cases.items() if old))
+    project()
+    head = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=tmp_path, text=True)[:12]
+    journal = tmp_path / "build/release/whole.ndjson"
+    journal.parent.mkdir(parents=True)
+    for name, (_, seconds, _) in cases.items():
+        commit = f"{head} (seed {SEED}, effort {EFFORT:g})"
+        append_entry(journal, commit=commit, test=ids[name], outcome="passed", seconds=seconds)
+
+    command = [sys.executable, ROOT / ".ci/release.py", "--summary", "--record"]
+    printed = subprocess.check_output(command, cwd=tmp_path, text=True)
+    assert tiers.read_durations(file) == {ids[name]: new for name, (_, _, new) in cases.items() if new}
+    assert re.findall("not recorded.*: (.*)", printed) == [f"1.5 {ids['disturbed']}", f"3.0 {ids['quick']}"]
 
 
 @pytest.mark.slow

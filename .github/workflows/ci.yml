@@ -22,6 +22,8 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0 # the number of commits chooses the shard of long tests
       - uses: actions/setup-python@v7
         with:
           python-version: "3.11"

@@ -14,7 +14,8 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[3]
-DURATIONS_FILE = ROOT / "tests" / "durations.txt"
+DURATIONS_PATH = Path("tests", "durations.txt")
+DURATIONS_FILE = ROOT / DURATIONS_PATH
 """Lines of seconds and the id of a test that has passed. `.ci/release.py --record` writes them."""
 
 QUICK_SECONDS = 0.25
@@ -62,6 +63,32 @@ def write_durations(durations: Mapping[str, float], file: Path = DURATIONS_FILE)
     file.write_text("".join(f"{durations[test]:.1f} {test}\n" for test in tests), "utf-8")
 
 
+def merge_durations(
+    recorded: Mapping[str, float], measured: Mapping[str, float], long_tests: Collection[str]
+) -> tuple[dict[str, float], list[str]]:
+    """Return the new records, and the tests whose measured seconds were left out because they would change the tier.
+
+    A record only rises, or a fast machine would move long tests into the README's command. One measurement may be
+    disturbed, so it neither moves a quick test into the sweep nor takes a cheap guard of verdicts out of CI.
+    """
+    durations, held_back = dict(recorded), []
+    for test, seconds in sorted(measured.items()):
+        if test in recorded:
+            changes_tier = is_cheap_guard(test, recorded[test]) and not is_cheap_guard(test, seconds)
+        else:
+            changes_tier = test not in long_tests and seconds > QUICK_SECONDS
+        if changes_tier:
+            held_back.append(test)
+        else:
+            durations[test] = max(seconds, recorded.get(test, 0))
+    return durations, held_back
+
+
+def is_cheap_guard(test: str, seconds: float) -> bool:
+    """Return whether CI always runs a test with this record, because it concerns verdicts and costs little."""
+    return test.startswith(VERDICT_FOLDERS) and seconds <= CHEAP_SECONDS
+
+
 def find_shard(test: str, count: int) -> int:
     """Return the shard of a test, from 1 to `count`. It depends only on the id, so no other change moves the test."""
     return zlib.crc32(test.encode()) % count + 1
@@ -93,8 +120,7 @@ def runs_in_ci(item: pytest.Item, seconds: float | None, shard: int) -> bool:
         return False
     if seconds is None or item.get_closest_marker("every_change") or item.get_closest_marker("quick"):
         return True
-    is_cheap = item.nodeid.startswith(VERDICT_FOLDERS) and seconds <= CHEAP_SECONDS
-    return is_cheap or find_shard(item.nodeid, CI_SHARDS) == shard
+    return is_cheap_guard(item.nodeid, seconds) or find_shard(item.nodeid, CI_SHARDS) == shard
 
 
 def find_stale_ids(recorded: Collection[str], collected: Collection[str], root: Path) -> list[str]:
@@ -139,7 +165,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
     With the longest files at the end, one worker would run alone for minutes.
     """
-    recorded = read_durations(config.rootpath / DURATIONS_FILE.relative_to(ROOT))
+    recorded = read_durations(config.rootpath / DURATIONS_PATH)
     if (shard := config.getoption("--ci")) is not None:
         chosen = {item for item in items if runs_in_ci(item, recorded.get(item.nodeid), shard)}
         config.hook.pytest_deselected(items=[item for item in items if item not in chosen])
