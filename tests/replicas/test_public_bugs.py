@@ -7,8 +7,10 @@ import json
 import os
 import re
 import shutil
+import socket
 import subprocess
 import sys
+import zipfile
 from functools import cache
 from pathlib import Path
 
@@ -24,7 +26,14 @@ from tests.common.fixtures.replica_runs import play_run
 pytestmark = pytest.mark.external
 
 
-def download(package, folder):
+def has_wheel(package, python):
+    """Return whether pip finds a wheel of a release for that version of Python."""
+    options = ["--dry-run", "--no-deps", "--only-binary", ":all:", "--python-version", python, "--target", "unused"]
+    command = [sys.executable, "-m", "pip", "install", *options, package]
+    return subprocess.run(command, capture_output=True).returncode == 0
+
+
+def download(package, folder, oldest_python="3.11"):
     """Install a release of PyPI ("name==version") or of npm in the folder, and return that."""
     if "==" in package:
         options = ["--quiet", "--no-compile", "--only-binary", package.partition("==")[0], "--target", folder]
@@ -34,11 +43,35 @@ def download(package, folder):
     else:
         pytest.skip("npm is not installed")
     done = subprocess.run(command, stderr=subprocess.PIPE, text=True)
-    # Each of these releases has a wheel for Python 3.11, so there a failure has another cause.
-    if sys.version_info >= (3, 12) and f"No matching distribution found for {package}" in done.stderr:
+    # pip says the same if the index cannot be reached. Each of these releases has a wheel for the oldest Python, so
+    # finding that one shows that the index answers.
+    if f"No matching distribution found for {package}" in done.stderr and has_wheel(package, oldest_python):
         pytest.skip(f"{package} has no wheel for this Python")
     assert done.returncode == 0, done.stderr
     return folder
+
+
+def test_only_an_index_that_answers_can_show_that_a_wheel_is_missing(tmp_path, monkeypatch):
+    (project := tmp_path / "index/ancient").mkdir(parents=True)
+    with zipfile.ZipFile(project / "ancient-1-cp38-none-any.whl", "w") as wheel:
+        wheel.writestr("ancient-1.dist-info/METADATA", "Metadata-Version: 2.1\nName: ancient\nVersion: 1\n")
+        wheel.writestr("ancient-1.dist-info/WHEEL", "Wheel-Version: 1.0\n")
+    (project / "index.html").write_text('<a href="ancient-1-cp38-none-any.whl">wheel</a>')
+    for name in [name for name in os.environ if name.startswith("PIP_") or name.lower().endswith("_proxy")]:
+        monkeypatch.delenv(name)
+    for name, value in {"CONFIG_FILE": os.devnull, "RETRIES": "0", "DISABLE_PIP_VERSION_CHECK": "1"}.items():
+        monkeypatch.setenv(f"PIP_{name}", value)
+
+    def download_from(index):
+        monkeypatch.setenv("PIP_INDEX_URL", index)
+        with pytest.raises((pytest.skip.Exception, AssertionError)) as raised:
+            download("ancient==1", tmp_path / "release", oldest_python="3.8")
+        return raised.type
+
+    assert download_from(project.parent.as_uri()) is pytest.skip.Exception
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))  # without `listen`, it refuses every connection
+        assert download_from(f"http://127.0.0.1:{closed.getsockname()[1]}") is AssertionError
 
 
 @pytest.fixture(scope="module")
@@ -179,6 +212,7 @@ def test_a_script_shows_each_bug_of_the_results_page_without_precede(install, pa
 CLASSES = [
     ("@collabs/collabs@0.13.4", "collabs.mjs", "append,snapshot", ("NoFailure", 5)),
     ("ywasm@0.18.3", "ywasm.cjs", "set,remove", ("Convergence", 4)),
+    ("ywasm@0.28.0", "ywasm.cjs", "set,append", ("Convergence", 6)),
     ("delta-crdts@0.10.3", "delta_crdts.cjs", "set,remove", ("Convergence", 4)),
     ("diamond-types-node@1.0.2", "diamond_types.cjs", "insert,delete,snapshot", None),
     ("loro==1.19.0", "loro_replica.py", "append,delete,snapshot", None),
@@ -392,6 +426,18 @@ def test_library_calls_alone_repeat_what_a_wrapper_reports_on_the_newest_release
     script = shutil.copy(next(CASES.glob(f"{wrapper}_findings.*")), install(NEWEST[wrapper]))
     lines = subprocess.check_output([sys.executable if wrapper == "pycrdt" else "node", script]).splitlines()
     assert lines and [name for name, actual, expected in map(json.loads, lines) if actual == expected] == []
+
+
+def test_ywasm_has_three_bugs_of_pycrdt_and_only_some_updates_bring_the_lost_text_back(install):
+    script = shutil.copy(CASES / "ywasm_findings.cjs", install("ywasm@0.28.0"))
+    lines = map(json.loads, subprocess.check_output(["node", script]).splitlines())
+    assert {name: actual == expected for name, actual, expected in lines} == {
+        "lost text": False,
+        "after a further append": False,
+        "after a new key of the map": True,
+        "old version": False,
+        "undo": False,
+    }
 
 
 WHOLE_INTERFACE = {

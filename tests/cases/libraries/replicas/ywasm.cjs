@@ -17,9 +17,12 @@ module.exports = class YwasmReplica {
   close() { for (const handle of [this.map, this.text, this.doc]) handle.free(); }
   edit(change) {
     let update = false;
-    const observer = this.doc.onUpdate((bytes) => { update = bytes; });
+    const record = (bytes) => { update = bytes; };
+    const observer = this.doc.onUpdate?.(record); // newer releases have `on` and `off` instead
+    if (!observer) this.doc.on("update", record);
     change();
-    observer.free();
+    if (observer) observer.free();
+    else this.doc.off("update", record);
     return update;
   }
 
