@@ -1,4 +1,4 @@
-"""precede works with the lowest versions that pyproject.toml allows, with the newest, and on each declared Python."""
+"""precede works with the lowest and newest allowed versions, on each declared Python, and with only a few packages."""
 
 import json
 import os
@@ -15,6 +15,8 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 from precede.checker.cli.kernel_workloads import format_sample_log
+from tests.common.support.manuals import extract_files
+from tests.common.support.platforms import needs_posix
 
 ROOT = Path(__file__).parent.parent
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
@@ -53,12 +55,17 @@ def install_python(folder, package):
     output("micromamba", "create", "--yes", "--prefix", folder / "environment", *channel, package, "pip", cwd=folder)
 
 
+def copy_sources(folder):
+    """Copy what an installation needs into `folder`."""
+    for name in ("checker", "models", "proofs", "tla", ".ci"):  # the last has the build backend
+        shutil.copytree(ROOT / name, folder / name, ignore=shutil.ignore_patterns("__pycache__"))
+    for name in ("pyproject.toml", "README.md", "LICENSE"):
+        shutil.copy(ROOT / name, folder)
+
+
 def install_and_use(folder, pins=()):
     """Install a copy of the sources into `folder`/environment, and use each large dependency once."""
-    for name in ("checker", "models", "proofs", "tla", ".ci"):  # the last has the build backend
-        shutil.copytree(ROOT / name, folder / "source" / name, ignore=shutil.ignore_patterns("__pycache__"))
-    for name in ("pyproject.toml", "README.md", "LICENSE"):
-        shutil.copy(ROOT / name, folder / "source")
+    copy_sources(folder / "source")
     python = folder / "environment/bin/python"
     output(python, "-m", "pip", "install", "--no-compile", "./source", *pins, cwd=folder)
     print(output(python, "--version", cwd=folder), output(python, "-m", "pip", "freeze", cwd=folder))
@@ -112,6 +119,30 @@ def test_the_tests_of_the_readme_pass_under_a_path_with_a_space(version, tmp_pat
     subprocess.run(long_tests, cwd=clone, env=variables, check=True)
     assert output(clone / ".venv/bin/python", "--version", cwd=tmp_path).startswith(f"Python {version}.")
     shutil.rmtree(clone)  # more than a gigabyte
+
+
+@needs_posix
+@pytest.mark.external
+def test_the_small_installation_of_the_manual_checks_and_proves(tmp_path):
+    copy_sources(tmp_path)
+    manual = (ROOT / "docs/troubleshooting.md").read_text("utf-8")
+    line = re.search(r"^python3 (-m venv .* --no-deps \.)$", manual, re.MULTILINE)[1]
+    output("sh", "-c", f'"$0" {line}', sys.executable, cwd=tmp_path)
+    installed = output(".venv/bin/pip", "freeze", cwd=tmp_path)
+    assert not re.search("llvmlite|pandas|pyarrow|pyspark|scipy", installed)
+
+    for name, text in extract_files((ROOT / "README.md").read_text("utf-8")).items():
+        (tmp_path / name).write_text(text, "utf-8")
+    precede = tmp_path / ".venv/bin/precede"
+    assert "holds for all runs" in output(precede, "check", "clocks.py:Clocks", cwd=tmp_path)
+    report = output(precede, "check", "thrifty.py:Thrifty", "--trace", "run.json", cwd=tmp_path, code=12)
+    assert "too early: before 1.1" in report
+    output(precede, "trace", "html", "run.json", "-o", "run.html", cwd=tmp_path)
+    assert "proved for any number" in output(precede, "prove", "clocks.py:Clocks", cwd=tmp_path)
+
+    run = [precede, "run", "clocks.py:Clocks", "--questions", "2"]
+    refused = subprocess.run(run, cwd=tmp_path, capture_output=True, text=True)
+    assert refused.returncode == 153 and "`pip install msgpack`" in refused.stderr, refused.stderr
 
 
 def test_the_workflow_tries_each_declared_version_of_python():

@@ -1,7 +1,7 @@
 """Turns the failed import of a dependency into one line that says what to install.
 
-An application that only uses `precede.runtime` may install precede with `--no-deps`, without Spark, Z3 and the other
-large packages. If somebody then runs a command, they get this line instead of a traceback.
+Whoever needs only `precede.runtime`, or only `check` and `prove`, may install precede with `--no-deps`, without Spark
+and the other large packages. A command that needs one of those then prints this line instead of a traceback.
 """
 
 from __future__ import annotations
@@ -37,4 +37,5 @@ def explain_missing_package(error: BaseException) -> str | None:
         return None
     if IN_BROWSER:
         return describe_browser_limit(f"the package {package}")
-    return f"this command needs the package {package}, which is not installed: install precede without --no-deps"
+    remedy = f"run `pip install {package}`, or install precede without --no-deps to get all its packages"
+    return f"this command needs the package {package}, which is not installed: {remedy}"

@@ -136,7 +136,10 @@ def test_the_lean_install_runs_the_store_and_names_what_a_command_lacks(tmp_path
     install(*LEAN_INSTALL, "--no-compile")
     (tmp_path / "store.py").write_text(FILES["store.py"].replace(":710", ":730"))
     assert use(python, "store.py") == (0, "comment: I like a lighthouse\nphoto: a lighthouse\n")
-    line = "precede: this command needs the package {}, which is not installed: install precede without --no-deps\n"
+    line = (
+        "precede: this command needs the package {0}, which is not installed: "
+        "run `pip install {0}`, or install precede without --no-deps to get all its packages\n"
+    )
     assert use(precede, "check", "ks") == (153, line.format("click"))
     install("install", "click", "rich")
     for command in (("check", "ks"), ("prove", "ks"), ("run", "ks"), ("audit", "store.py")):
