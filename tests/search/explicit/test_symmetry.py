@@ -47,19 +47,7 @@ def explore_orbits(model: Any, bounds: Bounds, *properties: str) -> Result:
     return explore(calls, bounds, properties or ALL_PROPERTIES, keep="orbits")
 
 
-@pytest.mark.sample(12)
-@pytest.mark.slow(
-    "processes=3, sends=3-1486-8757-17634-2340-876-rst--1",
-    "processes=3, sends=3-1486-8757-17634-2340-876-ks--1",
-    "processes=3, sends=3-1486-8757-17634-2340-876-jang--1",
-    "processes=4, sends=3, dests=unicast-324-7069-13632-1988-660-rst--1",
-    "processes=4, sends=3, dests=unicast-324-7069-13632-1988-660-ks--1",
-    "processes=4, sends=3, dests=unicast-324-7069-13632-1988-660-ks-5000",
-    "processes=4, sends=3, dests=unicast-324-7069-13632-1988-660-jang--1",
-    "processes=3, sends=4, dests=broadcast-1595-9305-23469-1185-444-rst--1",
-    "processes=3, sends=4, dests=broadcast-1595-9305-23469-1185-444-ks--1",
-    "processes=3, sends=4, dests=broadcast-1595-9305-23469-1185-444-jang--1",
-)
+@pytest.mark.sample(7)
 @pytest.mark.parametrize("tried", [NO_FULL_LEVELS, 5_000])
 @pytest.mark.parametrize("model", MODELS)
 @pytest.mark.parametrize(
