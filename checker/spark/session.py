@@ -138,7 +138,7 @@ def _silence_loggers(cleanup: ExitStack) -> None:
     """Until `cleanup` closes, drop the log records of failures that PySpark and Py4J also raise."""
     from pyspark.logger import PySparkLogger
 
-    # Python 3.15 has no older pandas, so nobody could follow this advice. Threads make it unsafe to undo a filter.
+    # Jobs give Spark Arrow tables, so its doubts about pandas 3 do not apply. Threads make it unsafe to undo a filter.
     warnings.filterwarnings("ignore", "PySpark does not yet fully support pandas", FutureWarning)
     for logger, keep in (
         (PySparkLogger.getLogger("SQLQueryContextLogger"), lambda record: False),
