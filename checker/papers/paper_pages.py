@@ -131,7 +131,7 @@ def _overview_page(overview: Overview, rows: Sequence[RegistryRow]) -> Iterator[
         counts = _count_verdicts(filter(paper.includes, rows))
         yield f"**[{paper.authors}, {paper.year}]({paper.file})** ({status}{counts})\n"
         yield _bullet_list(paper.summary)
-    yield f"The codes link to the evidence. [Other algorithms]({OTHERS_FILE}) have a page of their own.\n"
+    yield f"The codes link to the evidence. [Other algorithms]({OTHERS_FILE}) have a report of their own.\n"
     yield "## What we read, and how we checked it\n"
     yield overview.method
     yield from markdown_table(["verdict", "meaning"], VERDICT_GLOSSARY)
@@ -196,7 +196,7 @@ def _paper_page(paper: PaperText, rows: Sequence[RegistryRow], parse_task: TaskP
     citation, pseudo_code = _read_pseudo_code(paper.model)
     subject = "Our reconstruction" if paper.reconstructed_from else "The paper"
     yield f"# {paper.authors}, {paper.year}\n"
-    yield f"{_cite_paper(paper, citation)} [The first page]({OVERVIEW_FILE}) explains our method and the verdicts.\n"
+    yield f"{_cite_paper(paper, citation)} [The overview]({OVERVIEW_FILE}) explains our method and the verdicts.\n"
     yield _bullet_list(paper.summary)
     yield "## The algorithm\n"
     if files("precede.models").joinpath("one_page", module).is_file():
