@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
     from precede.checker.search.beyond import LargerBound, Sample
 
-REPEATED_FIELDS = ACCEPTED[Mode.DIRECTED] - {"model", "processes", "sends", "search", "runs", "time_limit"}
+REPEATED_FIELDS = ACCEPTED[Mode.DIRECTED] - {"model", "processes", "sends", "search", "runs", "possible", "time_limit"}
 """The user's options that the command for a failing random run repeats."""
 SAMPLE_FIELDS = ("processes", "sends", "runs", "hops")
 

@@ -28,7 +28,7 @@ from precede.checker.core.problem import (
     Problem,
     SearchOptions,
 )
-from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions
+from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions, Property
 from precede.checker.core.property_records import DELIVERY, OWN_DEFAULT_SENDS, find_own_bounds
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import (
@@ -80,7 +80,7 @@ ACCEPTED = {
     Mode.SILENCE: _COMMON | _LIMITS | {"silence", "groups", "self_addressed", "answer_limit"},
     Mode.SIZES: _BOUNDS_AND_FAULTS | _PROGRAM | _LIMITS | {"sizes", "merge_states"},
     Mode.Z3: _COMMON | {"engine", "steps", "properties"},
-    Mode.DIRECTED: _BOUNDS_AND_FAULTS | _PROGRAM | {"search", "runs", "seed", "properties"},
+    Mode.DIRECTED: _BOUNDS_AND_FAULTS | _PROGRAM | {"search", "runs", "seed", "properties", "possible"},
 }
 """The fields that each special mode uses. It refuses the others, so that no option is silently ignored."""
 PROGRAM_FIELDS = ("program", "merge_states", "black_box", "timers", "atomic", "answer_limit")
@@ -119,6 +119,14 @@ class CheckOptions(LimitOptions, ProblemOptions):
         rule=(*CHANNELS, "causal"),
         help="What the channels promise; causal is for replicas.  [default: the weakest that the model is made for]",
     )  # type: ignore[assignment]
+    possible: tuple[Property, ...] = option_like(
+        ProblemOptions,
+        "properties",
+        keyword="possible",
+        metavar="FILE:FUNCTION",
+        help="Ask whether a function with the parameters of a property is true in some run, and show a shortest one. "
+        "The check fails if there is none; may be repeated.",
+    )
     program: str | Path | Sequence[str | Path] | None = option(
         None,
         'A program in any language in place of a model, such as "node node.js". It answers each line of JSON with'

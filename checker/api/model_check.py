@@ -64,10 +64,16 @@ def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Jo
         problem = options.build_problem()
         if not options.properties and options.mode in (Mode.EXPLORE, Mode.DIRECTED):
             problem = with_default_integrity(problem)
+        if options.possible:
+            from .questions import answer_questions, select_questions
+
+            negations = select_questions(options, problem)
         if progress is not None:
             progress.update(STARTING)
         run = _explore if options.mode is Mode.EXPLORE else run_special_mode
         report = run(options, problem, progress)
+        if options.possible:
+            report = answer_questions(options, replace(problem, properties=negations), report, progress)
         if options.program is not None:
             _ = report.trace  # recording it may need the program, which ends with this block
         return report
@@ -254,6 +260,7 @@ def check(
     set: Mapping[str, Any] | Iterable[str] | str = (),
     reading: Iterable[str] | str = (),
     property: Iterable[Property] | Property = (),
+    possible: Iterable[Property] | Property = (),
     scenario: str | Path | None = None,
     engine: Engine = CheckOptions.engine,
     steps: int | None = None,
@@ -282,6 +289,9 @@ def check(
     names and defaults; `set` may be a mapping such as {"K": 5}, `property` one function or several, and `memory_limit`
     is in bytes. `trace` names a file for the counterexample that is shown. A mistake raises a
     `PrecedeError`, with the command's one-line message.
+
+    `possible` takes functions like `property`, and asks whether each is true in some run. If one never is, the verdict
+    is "violated". The result's `possible` has the answers, and without a counterexample `trace` is an example run.
 
     If your own model holds and `sends` is not given, a few runs beyond the bound are sampled. `beyond["failure"]`
     describes one that fails, or is None, and `trace` has that run. The verdict stays that of the bound, unless you give
@@ -312,5 +322,5 @@ def check(
         if result.json.get("beyond"):
             from .beyond_bound import announce_failure
 
-            announce_failure(report)
+            announce_failure(getattr(report, "report", report))  # the part about the properties
     return result

@@ -179,6 +179,12 @@ class SpecOptions(RunOptions):
         metavar="NAME",
     )
     properties: tuple[str, ...] = option_like(ProblemOptions, "properties")
+    possible: tuple[str, ...] = option(
+        (),
+        "Ask whether a definition or state predicate of FILE.tla is true in some run, and show a shortest one. The "
+        "check fails if there is none; may be repeated.",
+        metavar="EXPRESSION",
+    )
     deadlock: bool | None = option(
         None, "Whether a deadlock of FILE.tla is a violation.  [default: as in the configuration]"
     )
@@ -200,7 +206,7 @@ class SpecOptions(RunOptions):
     verbose: bool = option(False, "For FILE.tla, print the whole explanation of a violation after its reason.")
 
     def __post_init__(self) -> None:
-        if not all(isinstance(formula, str) for formula in (*self.invariant, *self.properties)):
+        if not all(isinstance(formula, str) for formula in (*self.invariant, *self.properties, *self.possible)):
             raise UsageError("an invariant or property of a specification is the name of a definition, or TLA+ text")
         super().__post_init__()
 
@@ -295,6 +301,11 @@ def run_spec_check(
         hints=MessageHints(options.messages, options.sender, options.receiver),
         verbose=options.verbose,
     )
+    if options.possible:
+        from precede.checker.tlc.specs.questions import answer_questions
+
+        show_counts = SpecProgress(progress, None).show_counts if progress else None
+        return answer_questions(run, options.possible, lambda each: run_specification(each, show_counts))
     if progress is None:
         return run_specification(run)
     display = SpecProgress(progress, print_line)
@@ -461,7 +472,7 @@ def tlc(
     invariant: Iterable[str] | str = ..., property: Iterable[str] | str = ..., deadlock: bool | None = ...,
     library: Iterable[str | Path] | str | Path = ..., messages: str | None = ..., sender: str | None = ...,
     receiver: str | None = ..., tlc_options: Iterable[str] | str = ..., verbose: bool = ...,
-    **common: Unpack[CommonKeywords],
+    possible: Iterable[str] | str = ..., **common: Unpack[CommonKeywords],
 ) -> SpecResult: ...  # fmt: skip
 
 
@@ -497,6 +508,7 @@ def tlc(  # type: ignore[misc]  # mypy does not match Unpack with the keywords b
     config: str | Path | None = None,
     constant: Mapping[str, Any] | Iterable[str] | str = (),
     invariant: Iterable[str] | str = (),
+    possible: Iterable[str] | str = (),
     deadlock: bool | None = None,
     library: Iterable[str | Path] | str | Path = (),
     messages: str | None = None,
@@ -511,13 +523,15 @@ def tlc(  # type: ignore[misc]  # mypy does not match Unpack with the keywords b
     TLA+ text, and `invariant` and `property` replace those of the configuration. `tlc_options` are the words of
     those options of TLC and Java that have no keyword, such as `["-continue", "-Xss64m"]`.
 
+    `possible` asks whether each of these state predicates is true in some run; the result's `possible` has the answers.
+
     Otherwise `model` is a built-in name, "path/to/file.py:Class", a class or an instance; unless it is a name with a
     module in tla/, the specification is generated from its code. The options are those of `precede tlc`, without
     faults, which no specification has. `time_limit` is in seconds, `memory_limit` in bytes, and `trace` names a file
     for TLC's counterexample. A mistake raises a `PrecedeError`. Cross-checks from several threads take turns.
     """
     constant, invariant = _format_constants(constant), several(invariant)
-    library = several(library)
+    library, possible = several(library), several(possible)
     arguments = {name: value for name, value in locals().items() if name != "model"}
     converted = convert_arguments(TlcOptions, arguments) | convert_arguments(SpecOptions, arguments)
     options = select_options(model, converted)

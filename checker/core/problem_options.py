@@ -183,7 +183,7 @@ def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) 
         raise UsageError("--partial-sends lets a crash cut a multicast short: add --crash 1")
     readings = (*options.readings, *(default.value for default in defaults if default.flag == "--reading"))
     settings = (*options.settings, *(default.value for default in defaults if default.flag == "--set"))
-    functions = [item for item in options.properties if callable(item)]
+    functions = [item for item in (*options.properties, *getattr(options, "possible", ())) if callable(item)]
     loaded = replace(load_model(options.model, readings, settings, functions), check_defaults=defaults)
     scenario = _load_scenario(options)
     is_faulty = any((options.duplicates, options.losses, options.crashes, options.restarts))

@@ -75,6 +75,8 @@ class UserProperty:
     """Whether it is a user's property of packets, which `judge_signal` applies to signals. Precede's own are not."""
     signal_handling: SignalHandling = SignalHandling.UNKNOWN
     """What the function's code shows about whether it expects signals."""
+    is_question: bool = False
+    """Whether `judge` is the negation of `function`, so that a violation shows that the function can be true."""
 
     @property
     def is_about_messages(self) -> bool:

@@ -211,7 +211,8 @@ def warning_lines(warnings: Iterable[str]) -> list[Text]:
     return [Text(f"warning: {warning}", style="yellow") for warning in warnings]
 
 
-def _describe_runs(result: Result) -> str:
+def describe_runs(result: Result) -> str:
+    """Describe the runs that a result covers: its bounds, and what the search has assumed."""
     runs = describe_bounds(result.bounds, result.scenario)
     if result.order == "semantic":
         runs += ", ordering only messages that depend on each other"
@@ -234,7 +235,7 @@ def format_verdict(result: Result, shown: str | None = None) -> str:
 
 
 def _state_verdict(result: Result, shown: str | None) -> str:
-    runs = _describe_runs(result)
+    runs = describe_runs(result)
     if result.verdict == Verdict.HOLDS:
         return f"holds for all runs of {runs}"
     if result.verdict == Verdict.VIOLATED:
@@ -249,7 +250,7 @@ def _state_verdict(result: Result, shown: str | None) -> str:
 def format_completed(completed: Result) -> str:
     """Format the largest bound that a stopped search has completed, with the verdict on each property there."""
     verdicts = "; ".join(describe_verdicts(completed.properties))
-    sentence = f"largest completed bound: {_describe_runs(completed)}; there {verdicts}"
+    sentence = f"largest completed bound: {describe_runs(completed)}; there {verdicts}"
     recorded = completed.list_recorded(RestrictionKind.COVERAGE) + completed.describe_endless_runs()
     return append_restrictions(sentence, [*recorded, *completed.describe_unexecuted()])
 

@@ -65,9 +65,11 @@ def trace_lines(
     if trace.violation:
         lines += [Text(f"violated: {printable(trace.property_label)}", style="bold red"), *_violation_lines(trace)]
         lines.append(Text())
+    elif trace.example:
+        lines += [Text(f"possible: {printable(trace.example.question)}", "bold green"), *_sentence_lines(trace), Text()]
     if process is None:
         lines += draw_text(chart_of(trace), max_rows=None if verbose else 2 * MAX_ROWS)
-        if trace.violation:
+        if trace.violation or trace.example:
             lines += _cause_lines(trace, explain_messages(trace), verbose)
         lines.append(Text())
     elif frames := _cause_lines(trace, [], verbose):
@@ -88,6 +90,9 @@ def drop_long_arguments(trace: Trace, text: str) -> str:
 
 
 def _sentence_lines(trace: Trace) -> list[Text]:
+    if trace.example:
+        sentence = drop_long_arguments(trace, trace.example.explanation)
+        return [Text(), *fit_lines([Text(printable(sentence), style="bold")], hang=0)]
     if trace.violation is None or not trace.violation.explanation:
         return []
     text = add_claim_statement(trace.violation.property, clarify_quiescence(trace.violation.explanation))

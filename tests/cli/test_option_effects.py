@@ -55,7 +55,7 @@ VALUES = {
     "--master": "local[1]", "--memory": "1G", "--model": "clocks.py:Clocks", "--process": "2",
     "--messages": "none", "--sender": "to", "--receiver": "from", "--interval": "0.5", "--delay": "0.5",
     "--dependence": "0.5", "--send": "note", "--receive": "note", "--deliver": "note", "--other": "deliver",
-    "--rounds": "2", "--tlc-options": "-unknown", "--known": "replica-trace.json",
+    "--rounds": "2", "--possible": "asks.py:always", "--tlc-options": "-unknown", "--known": "replica-trace.json",
     "--key": "account", "--sequence": "offset", "--skew": "9", "--format": "NDJSON", "--field": "process=account",
 }  # fmt: skip
 """The value with which an option is tried, where the one that its type suggests would not do."""
@@ -81,6 +81,7 @@ OBSERVED = {
     "precede.checker.tlc.common.process:TlcProcess.run": lambda self, command, folder, *_, **__: [
         path.read_text() for path in sorted(folder.iterdir()) if path.suffix in (".tla", ".cfg")
     ],
+    "precede.checker.tlc.specs.questions:answer_questions": lambda run, questions, *_: questions,
     "precede.checker.tlc.specs.spec_runner:run_specification": lambda run, *_: run.hints,
     "precede.checker.prover.invariants.explanation.driver:explain_outcome": lambda *_, formulas: formulas,
     "precede.checker.prover.claim_proofs:ClaimProofs.__init__": lambda self, *arguments: arguments,
@@ -282,6 +283,7 @@ def inputs(tmp_path_factory):
     folder = tmp_path_factory.mktemp("options") / "inputs"
     samples = copy_samples("0.7-39dc329b", tmp_path_factory.mktemp("released") / "samples")
     shutil.copytree(samples, folder, ignore=shutil.ignore_patterns("nodes", "*.txt", "audit", "comparison"))
+    (folder / "asks.py").write_text("def always(state):\n    return True\n")
     (folder / "log.csv").write_text(LOG)
     (folder / "replicas.csv").write_text(REPLICAS_LOG)
     assert run(["trace", "scenario", str(folder / "null-trace.json"), "-o", str(folder / "scenario.txt")]) == 0

@@ -124,9 +124,9 @@ def _offer_page(result: JobResult, trace_target: str | None, out: Console) -> No
 
 
 def _has_run(result: JobResult, trace_target: str | None) -> bool:
-    """Return whether there is a run worth offering as a page: a counterexample, or one that --trace has asked for."""
-    fails_beyond_bound = getattr(result, "failed_sample", None) is not None
-    is_violated = result.exit_code in (VIOLATED, STUCK, UNFAIR_CYCLE) or fails_beyond_bound
+    """Return whether there is a run worth offering as a page: a counterexample, an example, or that of --trace."""
+    has_other_run = getattr(result, "failed_sample", None) is not None or hasattr(result, "answers")
+    is_violated = result.exit_code in (VIOLATED, STUCK, UNFAIR_CYCLE)
     with suppress(PrecedeError):  # a run that cannot be recorded has no page
-        return (is_violated or trace_target is not None) and result.trace is not None
+        return (is_violated or has_other_run or trace_target is not None) and result.trace is not None
     return False

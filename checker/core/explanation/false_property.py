@@ -32,7 +32,7 @@ def explain_property(item: UserProperty, start: Run, run: RunLog) -> Reason | No
     states = list(_list_states(item, values))
     for parameter, process in states:
         source = RunLog(start, run.steps[:-1]) if parameter == "before" else run
-        call = source.call_property(item.function, arguments, parameter, process)
+        call = source.call_property(item.function, arguments, parameter, process, expected=item.is_question)
         if call is None:
             return None
         tests = find_refusal(call.log)

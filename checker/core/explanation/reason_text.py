@@ -137,7 +137,7 @@ def explanation_lines(trace: Trace, explanations: Sequence[Explanation], verbose
 
 def _explain_property(trace: Trace, reason: Reason) -> Explanation:
     when = f"after step {reason.step}" if reason.step else "at the start"
-    sentence = f"Why {reason.method} is false {when}:"
+    sentence = f"Why {reason.method} is {'true' if trace.example else 'false'} {when}:"
     found = Explanation(reason.message, reason.process, sentence, reason.conditions, (*_list_caveats(trace, reason),))
     return found._replace(tested=reason.step, chain=_list_sections(trace, reason))
 

@@ -98,11 +98,16 @@ class RunLog:
         return self.calls[-1]
 
     def call_property(
-        self, function: Callable[..., Any], arguments: Mapping[str, Any], parameter: str, process: int
+        self,
+        function: Callable[..., Any],
+        arguments: Mapping[str, Any],
+        parameter: str,
+        process: int,
+        expected: bool = False,
     ) -> Call | None:
         """Repeat the call of a property after the last step, and follow the state of `process` in its `parameter`.
 
-        Returns None unless the call is recorded, and is false again.
+        Returns None unless the call is recorded, and returns `expected` again.
         """
         state, self.flow.state_origins = self._states[process]
         log, given = Log(self.flow, len(self.steps), process, is_final=True), dict(arguments)
@@ -112,7 +117,7 @@ class RunLog:
         elif parameter in given:
             given[parameter] = state
         log.state_parameter = parameter
-        if self._probed.call_property(function, given, log) is not False:
+        if self._probed.call_property(function, given, log) is not expected:
             return None
         self.unrecorded |= dict.fromkeys(log.unrecorded)
         self.calls.append(Call(log, "property", state, None))

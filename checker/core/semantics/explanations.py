@@ -31,7 +31,7 @@ MAX_VALUE_CHARS = 300
 
 def explain_user_violation(item: UserProperty, values: Mapping[str, Any]) -> str:
     """Explain in one line that a user property returned False: its docstring, the process and the arguments."""
-    text = f"{item.name} does not hold"
+    text = f"{item.name} {'is true' if item.is_question else 'does not hold'}"
     if "process" in values:
         text += f" at process {values['process']}"
     if item.kind == "final-state":

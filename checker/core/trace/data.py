@@ -191,6 +191,13 @@ class Violation:
     about_last_step: bool | None = field(default=None, compare=False)
 
 
+class Example(NamedTuple):
+    """The `question` of `--possible` that is true at the end of a run, and a sentence that says where."""
+
+    question: str
+    explanation: str
+
+
 @dataclass(frozen=True)
 class Trace:
     """One complete run, enough to replay it, check it again and print any of its states.
@@ -235,6 +242,8 @@ class Trace:
     """The exception that kept precede from finding `reasons`, `lost_dependency` and `listing`, if any."""
     failure: Failure | None = field(default=None, compare=False)
     """The error of the model or of a property with which the run ends, if any. Traces before 0.11 lack it."""
+    example: Example | None = None
+    """What the run shows to be possible, if it answers a question. It then has no `violation`."""
 
     @property
     def is_ablated(self) -> bool:

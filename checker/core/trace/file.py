@@ -53,6 +53,8 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
     if trace.sides:
         fields["sides"] = list(trace.sides)
     fields["violation"] = None if trace.violation is None else _violation_to_json(trace.violation)
+    if trace.example:
+        fields["example"] = _record_to_json(trace.example)
     if trace.failure:
         fields["failure"] = _record_to_json(trace.failure)
     if trace.reasons:

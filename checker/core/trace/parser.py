@@ -22,6 +22,7 @@ from .consistency import check_consistency
 from .data import (
     MAX_STEPS,
     Delivery,
+    Example,
     FailingStep,
     Trace,
     TracePacket,
@@ -82,6 +83,7 @@ def parse_trace(document: object) -> Trace:
         listing=parse_listing(top.object("listing"), *size) if "listing" in present else None,
         explanation_error=top.string("explanation_error") if "explanation_error" in present else None,
         failure=parse_failure(top.object("failure")) if "failure" in present else None,
+        example=Example(*map(top.object("example").string, Example._fields)) if "example" in present else None,
     )
     check_consistency(trace)
     return trace

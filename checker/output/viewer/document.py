@@ -26,14 +26,14 @@ from dataclasses import replace
 from typing import Any, NamedTuple, TypedDict
 
 from precede.checker.core.departures import is_literal
-from precede.checker.core.explanation.reason_text import Explanation, add_listing, explain_messages
+from precede.checker.core.explanation.reason_text import Explanation, add_listing, explain_messages, explanation_lines
 from precede.checker.core.properties import default_properties
 from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY, find_culprit
 from precede.checker.core.property_records.record import Culprit
 from precede.checker.core.result import ReceiveEvent
 from precede.checker.core.semantics.event_text import format_message_id, format_message_or_signal
 from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES
-from precede.checker.core.trace.data import BEYOND_SOURCE, Trace
+from precede.checker.core.trace.data import BEYOND_SOURCE, Example, Trace
 from precede.checker.core.trace.explanation_data import NO_MESSAGE
 from precede.checker.core.trace.failure import Failure
 from precede.checker.core.trace.signals import usual_kind
@@ -159,6 +159,7 @@ def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> 
         "isOfProgram": trace.program is not None and not trace.is_of_replicas,
         **({"compared": trace.compared} if trace.is_of_replicas else {}),
         **({"isBeyondBound": True} if trace.source == BEYOND_SOURCE else {}),
+        **({"example": _encode_example(trace, trace.example)} if trace.example else {}),
         "notation": find_notation(trace),
         "isBuiltIn": trace.is_of_built_in,
         "isOfLog": trace.is_of_log,
@@ -175,6 +176,13 @@ def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> 
         "values": pool.values,
         "pane": build_model_pane(trace, trace.listing, explanations) if with_source and trace.listing else None,
     }
+
+
+def _encode_example(trace: Trace, example: Example) -> dict[str, Any]:
+    """Return the question that the run answers, the sentence on its end, and the lines that say why it is true."""
+    why = explanation_lines(trace, explain_messages(trace) if trace.reasons else [])
+    sentence = drop_long_arguments(trace, example.explanation)
+    return {"question": example.question, "explanation": sentence, "why": "\n".join(why).strip()}
 
 
 def _seems_causal(trace: Trace) -> bool:

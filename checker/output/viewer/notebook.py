@@ -36,6 +36,8 @@ def render_in_notebook(value: Checked | JobResult | Result | Trace | TlaTrace) -
         return result_html(value)
     if isinstance(value, JobResult) or value.import_notes or (value.json.get("beyond") or {}).get("failure"):
         return report_html(value)
+    if "possible" in value.json:
+        return report_html(value)
     if isinstance(value.result, Result):
         return result_html(value.result, value.trace)
     if value.trace is None:

@@ -74,6 +74,7 @@ def build_tla_document(trace: TlaTrace, called: str = "") -> dict[str, Any]:
         "called": called or trace.module,
         "about": about,
         "verdict": trace.failure and verdict_of(trace),
+        **({"isExample": True} if trace.example else {}),
         "explanation": _omit_name(summarize(trace, messages), trace),
         "whyTitle": title_findings(trace),
         "reason": list(map(_encode_finding, trace.brief)),

@@ -46,11 +46,12 @@ def find_violations(
     seconds: float | None = None,
     on_text: Callable[[str], None] = lambda text: None,
     ends_early: bool = False,
+    keeps_processes: bool = False,
 ) -> SeekResult:
     """Search for violations of the properties, then shrink each violating run.
 
     `seconds` limits only the search. Ctrl-C ends the shrinking early. With `ends_early`, the search ends soon after its
-    first violation, and leaves the other properties open.
+    first violation, and leaves the other properties open. With `keeps_processes`, shrinking removes no process.
     """
 
     def take_runs() -> GuidedSearch:
@@ -74,7 +75,8 @@ def find_violations(
         for name, discovery in sorted(statistics.found.items()):
             if doubts and depends_on_quiescence(by_name[name]):
                 continue
-            shrinker = Shrinker(loaded, by_name[name], watch.is_interrupted, on_text)
+            fixed_calls = search.calls if keeps_processes else None
+            shrinker = Shrinker(loaded, by_name[name], watch.is_interrupted, on_text, fixed_calls)
             shrunk = shrinker.shrink(shrinker.replay(bounds, search.shrunk.get(name, discovery.schedule)))
             violations[name] = ShrunkViolation(discovery, record_found_run(loaded, shrunk, by_name[name], SOURCE))
     if program:

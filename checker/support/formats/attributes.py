@@ -55,6 +55,7 @@ class ResultAttributes:
     pairs: Any
     pasts: Any
     peak_memory_bytes: Any
+    possible: Any
     process: Any
     program: Any
     properties: Any

@@ -84,6 +84,15 @@ MODEL_FIELDS: Fields = {
     "readings": (dict[str, str], "the letter of every reading of the model"),
 }
 
+POSSIBLE_FIELDS: Fields = {
+    "possible": (NotRequired[dict], "the answers by question; absent without `--possible`"),
+    "possible.*.answer": (
+        Literal["possible", "never", "incomplete"],
+        "possible, never (within the bound, which makes the `verdict` violated) or incomplete",
+    ),
+    "possible.*.trace_length": (int | None, "the steps of the example run, or null"),
+    "possible.*.shortest": (bool, "whether that run is known to be a shortest one"),
+}
 RESTRICTION_FIELDS: Fields = {
     "restrictions": (Added[list[str]], "the clauses of the verdict on what this run has left out or assumed"),
 }

@@ -8,6 +8,7 @@ from .common import (
     BOUNDS_FIELDS,
     DIGEST_FIELD,
     MODEL_FIELDS,
+    POSSIBLE_FIELDS,
     REPLICA_BOUNDS_FIELDS,
     RESTRICTION_FIELDS,
     SENDING_FIELDS,
@@ -155,6 +156,7 @@ RESULT = Format(
             "a sentence for each selected reading that repairs or omits what the source prints",
         ),
         **SENDING_FIELDS,
+        **POSSIBLE_FIELDS,
         **RESTRICTION_FIELDS,
     },
 )
@@ -290,6 +292,7 @@ SEEK = Format(
         "seconds": (float, "time of the search, without shrinking"),
         "exit_code": (int, "12; 11 where only Delivery is violated; 3 where nothing is"),
         "warnings": (Added[list[str]], "a repeated delivery in one of the runs, if Integrity was not checked"),
+        **POSSIBLE_FIELDS,
         **RESTRICTION_FIELDS,
     },
 )

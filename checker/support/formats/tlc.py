@@ -12,7 +12,16 @@ from __future__ import annotations
 
 from typing import Literal, NotRequired
 
-from .common import BOUNDS_FIELDS, RESTRICTION_FIELDS, TLC_COMPARISON_FIELDS, CheckVerdict, Fields, Format, nest_fields
+from .common import (
+    BOUNDS_FIELDS,
+    POSSIBLE_FIELDS,
+    RESTRICTION_FIELDS,
+    TLC_COMPARISON_FIELDS,
+    CheckVerdict,
+    Fields,
+    Format,
+    nest_fields,
+)
 from .json_schema import Added
 from .results import RESULT
 
@@ -220,6 +229,7 @@ TLC_SPEC = Format(
         "printed": (list[str], "the first 1,000 lines from Print and PrintT"),
         "warnings": (list[str], "the notes under the result, a string for each"),
         "seconds": (float, "time of the whole Java process"),
+        **POSSIBLE_FIELDS,
         **RESTRICTION_FIELDS,
     },
 )
@@ -237,6 +247,7 @@ TLA_TRACE = Format(
         **REASON_FIELDS,
         "sources": (NotRequired[dict[str, list[str]]], "the lines of each file that the run cites, by its name"),
         "lacks_end": (NotRequired[bool], "true if the invariant is false in a state that TLC has not printed"),
+        "example": (NotRequired[str], "if the run answers `--possible`: the state predicate that is true at its end"),
         "deepest_states": (NotRequired[int], "if the run is a longest one of the search: the states at its depth"),
         "processes": (NotRequired[list[str]], "the processes of a PlusCal algorithm"),
         "action_variables": (

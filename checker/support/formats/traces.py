@@ -146,6 +146,9 @@ TRACE = Format(
             float | None,
             "null, or the seconds of processor time after which a call that did not return was stopped",
         ),
+        "example": (NotRequired[dict], "what the run shows to be possible; absent unless it answers `--possible`"),
+        "example.question": (str, "the function that is true at its end"),
+        "example.explanation": (str, "where, and for which arguments"),
         "reasons": (
             NotRequired[list],
             "for a user's model, the tests that hold back the first stuck messages, or let a wrong delivery through",

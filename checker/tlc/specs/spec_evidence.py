@@ -24,6 +24,7 @@ from .syntax_tree import SyntaxTree, read_node, rewrite_nodes
 
 PROBE = "PrecedeProbe"
 MAX_QUOTE = 60
+NO_FORMULAS = "there is no invariant, property or assertion, and no check for deadlock"
 
 
 @dataclass(frozen=True)
@@ -50,10 +51,7 @@ class Evidence:
 
     def explain_lack(self) -> str | None:
         """Return why "no error" does not mean "holds"; None if it does."""
-        nothing = Count(
-            0, "there is no invariant, property or assertion, and no check for deadlock",
-            "give --invariant or --property",
-        )  # fmt: skip
+        nothing = Count(0, NO_FORMULAS, "give --invariant or --property")
         counts = [self.whole] if self.whole else [*self.counts.values()] or [nothing]
         least = min(counts, key=lambda count: count.evaluated)
         checked = require_evidence(Verdict.HOLDS, least.evaluated, reason=least.reason, remedy=least.remedy)

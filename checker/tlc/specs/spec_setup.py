@@ -55,6 +55,8 @@ class SpecRun:
     passed: PassedOptions = field(default_factory=PassedOptions)
     """Options of TLC and of Java."""
     verbose: bool = False
+    question: str | None = None
+    """A state predicate of --possible. Its negation is then the only formula that is checked."""
 
 
 class SpecSetup:
@@ -170,6 +172,13 @@ class SpecSetup:
             config.assign("defaultInitValue", "= defaultInitValue")
         for number, setting in enumerate(self.run.constants):
             self._set_constant(setting, f"PrecedeConstant{number}")
+        if question := self.run.question:
+            for keyword in ("PROPERTY", "POSTCONDITION", "_POSSIBLE"):
+                config.replace(keyword)
+            workspace.define(f"PrecedeNever == ~({question})", f"--possible {question}")
+            config.replace("INVARIANT", ["PrecedeNever"])
+            self._expressions["PrecedeNever"] = f"~({question})"
+            return
         for keyword, formulas in (("INVARIANT", self.run.invariants), ("PROPERTY", self.run.properties)):
             if formulas:
                 config.replace(keyword, [self._name_formula(keyword, text, n) for n, text in enumerate(formulas, 1)])

@@ -157,6 +157,8 @@ class TlaTrace:
     lacks_end: bool = False
     assignments: Mapping[int, tuple[Finding, ...]] = field(default_factory=dict)
     deepest_states: int = 0
+    example: str = ""
+    """The state predicate of `--possible` that is true in the last state. Such a run has no `failure`."""
 
     @property
     def brief(self) -> Sequence[Finding]:
@@ -194,6 +196,8 @@ class TlaTrace:
         when = f"after step {steps}" if steps else "in the initial state"
         kind, name, location = self.failure or ("", "", "")
         place = f" at {location}" if location else ""
+        if self.example:
+            return f"{self.example} is true {when}"
         if self.deepest_states:
             return f"the longest runs that TLC found have {counted(steps, 'step')}"
         if self.lacks_end:
@@ -257,6 +261,7 @@ class TlaTrace:
             "action_variables": dict(self.action_variables),
             "lacks_end": self.lacks_end,
             "deepest_states": self.deepest_states,
+            "example": self.example,
         }
         document = TLA_TRACE.document(
             module=self.module,
@@ -405,6 +410,8 @@ def _parse_document(top: JsonFields) -> TlaTrace:
     trace = replace(trace, conditions=conditions, assignments=assignments)
     if "deepest_states" in top.names():
         trace = replace(trace, deepest_states=top.integer("deepest_states", 1, 2**31))
+    if "example" in top.names():
+        trace = replace(trace, example=top.string("example"))
     if "lacks_end" in top.names():
         trace = replace(trace, lacks_end=top.boolean("lacks_end"))
     why, reason = (parse_findings(top, name, len(steps)) for name in ("why", "reason"))

@@ -177,6 +177,8 @@ def _missing_diagram_lines(trace: TlaTrace, messages: Messages | None) -> list[T
 
 def title_findings(trace: TlaTrace) -> str:
     """Return the heading of the explanation."""
+    if trace.example:
+        return "Why it is true"
     if trace.deepest_states:
         return POSTCONDITION_TITLE if trace.failure and trace.failure.kind == "postcondition" else "Why this run ends"
     if trace.failure and trace.failure.kind == "step":

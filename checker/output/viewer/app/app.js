@@ -53,7 +53,7 @@ export function open(documents, extended = {}) {
 
 // A counterexample opens at its end, and so do an example, and every run of a TLA+ specification. A lesson opens at its start.
 function opensAtEnd(source) {
-  return !extension.panels && Boolean(source.violation || source.tla || source.exampleRemark);
+  return !extension.panels && Boolean(source.violation || source.tla || source.example || source.exampleRemark);
 }
 
 // Show another run in place of the only one, after `step` steps.

@@ -15,6 +15,10 @@ export function heading(run, showsVerdict) {
   return [
     html("h1", {}, run.title || run.called),
     showsVerdict && violation && html("p", { class: "outcome verdict", tabindex: "0" }, chip("bad", `violated: ${violation.property}`), " ", violation.explanation),
+    run.example && !run.branch.length && [
+      html("p", { class: "outcome", tabindex: "0" }, chip("good", `possible: ${run.example.question}`), " ", run.example.explanation),
+      run.example.why && fold("why-true", "Why it is true", html("code", { class: "excerpt" }, run.example.why)),
+    ],
     run.isBeyondBound && html("p", { class: "outcome" }, chip("open", "beyond the bound"), " This sampled run lies outside the bound within which the check holds."),
     run.exampleRemark && !run.branch.length && html("p", { class: "outcome" }, chip("good", "an example"), ` The check holds within its bounds, and this is one of its runs. ${run.exampleRemark}`),
     run.exhibit !== undefined && html("p", {}, html("a", { href: "index.html" }, "Gallery"), run.exhibit && ` › ${run.exhibit}`),

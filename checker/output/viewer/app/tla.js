@@ -22,7 +22,7 @@ class TlaPage extends TlaRun {
     return {
       heading: [
         html("h1", {}, this.called),
-        (this.verdict || this.explanation) && html("p", { class: "verdict" }, this.verdict && chip("bad", this.verdict), " ", this.explanation),
+        (this.verdict || this.explanation) && html("p", { class: this.isExample ? "outcome" : "verdict" }, this.verdict && chip("bad", this.verdict), this.isExample && chip("good", "possible"), " ", this.explanation),
         fold("about", "About this run", this.about.map((line) => note(line))),
       ],
       banner: this.guess && note(`Note: ${this.guess}.`),
@@ -79,7 +79,7 @@ class TlaPage extends TlaRun {
     const [first, last] = [Math.max(0, current - NEARBY), Math.min(this.steps.length, current + NEARBY)];
     const rows = this.steps.slice(first, last).map(({ number, action, location, sets }) =>
       html("tr", { class: classes(number === current && "current", this.loop !== null && number > this.loop && "looping") },
-        html("th", { scope: "row" }, link(`${number} ${action || "a step"}`, () => goTo({ step: number })), note(location), sets.length > 0 && chip("bad", `sets ${sets.join(", ")}`)),
+        html("th", { scope: "row" }, link(`${number} ${action || "a step"}`, () => goTo({ step: number })), note(location), sets.length > 0 && chip(this.isExample ? "good" : "bad", `sets ${sets.join(", ")}`)),
         html("td", { class: "value" }, this.listChanges(number))));
     return [
       first > 0 && html("p", {}, link(`${first} earlier steps`, () => goTo({ step: first }))),
