@@ -17,6 +17,8 @@ from tests.common.support.released import copy_samples
 
 FREE_FIELDS = {"tool", "seconds", "processor_seconds", "peak_memory_bytes", "note", "notes", "file"}
 """Fields that may differ between releases: the version, measurements, text for people, and where a source lies."""
+COMPARISON_COUNTS = {"calls", "values"}
+"""They vary by release and by Python in a theorem. tests/prover/test_branch_comparison.py pins today's."""
 
 RELEASES = [
     "0.5-90b4871",
@@ -163,9 +165,7 @@ def test_an_exported_program_runs_without_a_warning():
 )
 def test_a_result_keeps_its_fields_and_values(file, command):
     old, new = json.loads(Path(file).read_text()), run_once_for_json(*command.split())
-    if file == "theorem.json":  # the calls in which the formulas are compared with the code vary by release and Python
-        old |= {"calls": 1735, "values": 7037} if sys.version_info >= (3, 15) else {"calls": 1750, "values": 7059}
-    assert find_changed_fields(old, new) <= FREE_FIELDS
+    assert find_changed_fields(old, new) <= FREE_FIELDS | (COMPARISON_COUNTS if file == "theorem.json" else set())
 
 
 @pytest.mark.every_change

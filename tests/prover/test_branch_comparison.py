@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+import precede
 from precede.checker.cli import run
 from precede.checker.prover.invariants.base.strategy import Strategy
 from precede.checker.prover.invariants.comparison.branches import BranchTracer
@@ -168,3 +169,9 @@ def test_a_model_that_goes_wrong_late_is_not_proved(capsys, model):
     found = json.loads(output)
     assert code != 0 and found["properties"]["CausalOrder"]["verdict"] != "proved"
     assert "fault of precede" not in output
+
+
+@pytest.mark.slow
+def test_the_formulas_of_bss_are_compared_with_python_in_so_many_calls():
+    theorem = precede.prove("bss")
+    assert (theorem.calls, theorem.values) == ((1735, 7037) if sys.version_info >= (3, 15) else (1750, 7059))
