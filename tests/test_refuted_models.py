@@ -62,9 +62,11 @@ def test_prove_warns_of_a_repeated_delivery_that_nobody_asked_about(monkeypatch)
 
 
 @pytest.mark.slow
-def test_a_violation_is_printed_before_its_long_run_is_recorded(tmp_path, capsys, monkeypatch):
-    printed = []
-    monkeypatch.setattr(LongRuns, "record_trace", lambda *_: printed.append(capsys.readouterr().out))
+def test_ctrl_c_while_a_long_run_is_recorded_keeps_the_violation(tmp_path, capsys, monkeypatch):
+    def interrupt(*arguments):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(LongRuns, "record_trace", interrupt)
     model = f"{CASES}/prove/rules/variants.py:MaxLen"
-    assert run(["prove", model, "--sends=2", "--seeds=1", f"--trace={tmp_path / 'run.json'}"]) == 11
-    assert len(printed) == 1 and "violated: Delivery; in a long run" in printed[0]
+    assert run(["prove", model, f"--trace={tmp_path / 'run.json'}"]) == 11
+    assert "violated: Delivery; in a long run" in capsys.readouterr().out and not (tmp_path / "run.json").exists()

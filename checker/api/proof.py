@@ -107,10 +107,10 @@ class ProveOptions:
         refuse_paper(self.properties, "the prover takes no lemmas about steps")
 
 
-def run_proof(options: ProveOptions, progress: ProgressLine | None = None, *, records_long_run: bool = True) -> Outcome:
+def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Outcome:
     """Try to prove a model, and show `progress` if given. Raises a PrecedeError for a mistake.
 
-    The folder `smt2` is made before the attempt; `save_conditions` fills it. `records_long_run` is as in `prove_model`.
+    The folder `smt2` is made before the attempt; `save_conditions` fills it.
     """
     sends = DEFAULT_SENDS if options.sends is None else options.sends
     problem = build_problem(
@@ -136,13 +136,14 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None, *, re
             problem, hints, seeds=options.seeds, effort=options.effort, seconds=options.time_limit,
             on_text=text_callback(progress), may_lower_sends=options.sends is None, keep_induction=True,
             tests_refused=True, has_default_bound=options.sends is None and options.processes == DEFAULT_PROCESSES,
-            also_sought=also_sought, records_long_run=records_long_run,
+            also_sought=also_sought,
         )  # fmt: skip
-        explain_outcome(outcome, hints, _list_model_flags(options), formulas=options.formulas)
+        flags = _list_model_flags(options)
+        explain_outcome(outcome, hints, flags, formulas=options.formulas)
         if not problem.calls.model.direct and outcome.verdict != Verdict.PROVED:
             from precede.checker.prover.invariants.rule.driver import prove_rule
 
-            prove_rule(outcome, hints, options.effort, options.time_limit, text_callback(progress))
+            prove_rule(outcome, hints, options.effort, options.time_limit, text_callback(progress), flags)
     outcome.verbose, outcome.accepts_rule = options.verbose, options.rule
     if outcome.trace and outcome.trace.violation:
         outcome.hint = suggest_self_messages(problem, outcome.trace.violation.property, outcome.trace.schedule)

@@ -24,7 +24,7 @@ from precede.checker.support.dropped_stops import raise_at_next_line
 from precede.checker.support.errors import Stop
 from precede.checker.support.hooks import notify
 from precede.checker.support.notebook_cells import name_source
-from precede.checker.support.portable import current_memory, worker_count
+from precede.checker.support.portable import current_memory, processor_seconds, worker_count
 from precede.checker.support.progress import Progress
 from precede.checker.support.progress import counted as counted
 from precede.checker.support.signals import Deadline, deadline, every_cpu_seconds, on_interrupt
@@ -35,6 +35,23 @@ from .loading.user_code import find_user_call_frame
 if TYPE_CHECKING:
     from precede.checker.support.process_pool import ProcessPool
     from .result import Schedule
+
+
+class ProcessorBudget:
+    """So many `seconds` of processor time from now on, with that of workers. A busy machine gets as far with them."""
+
+    def __init__(self, seconds: float) -> None:
+        self.seconds = seconds
+        self._ends_at, self._next_look = processor_seconds() + seconds, 0.0
+
+    def is_spent(self) -> bool:
+        """Return whether the time is used up. Measuring is slow, so the answer may be `POLL_SECONDS` late."""
+        if search_time() < self._next_look:
+            return False
+        if processor_seconds() >= self._ends_at:
+            return True
+        self._next_look = search_time() + POLL_SECONDS
+        return False
 
 
 @dataclass(frozen=True)
@@ -50,6 +67,8 @@ class Limits:
     """Whether this search runs inside another one, which keeps handling the signals and stops it too."""
     workers: int | None = None
     """How many processors the search may keep busy. None: as many as the enclosing check, by default all."""
+    budget: ProcessorBudget | None = None
+    """A limit on processor time, which all searches with these limits share."""
 
     @property
     def worker_count(self) -> int:
@@ -121,8 +140,8 @@ class LimitMonitor:
                 cleanup.enter_context(on_interrupt(watchdog.on_interrupt, even_if_ignored=True))
                 cleanup.callback(self._stop_pool)  # after the deadline has ended, and while Ctrl-C is still handled
                 watchdog.timer = cleanup.enter_context(deadline(watchdog.on_timer))
-                if self.limits.seconds is not None:
-                    watchdog.look_again(self.seconds_left())
+                if self.limits.seconds is not None or self.limits.budget:
+                    watchdog.look_at_limit()
             cleanup.callback(_innermost.reset, _innermost.set(self))
             self._cleanup = cleanup.pop_all()
         return self
@@ -167,6 +186,8 @@ class LimitMonitor:
         """Return whether a signal or the time limit demands a stop; cheap enough to call for every model call."""
         if self.reason is None and self.limits.seconds is not None and self.seconds_left() < 0:
             self.reason = time_is_up(self.limits.seconds)
+        if self.reason is None and self.limits.budget and self.limits.budget.is_spent():
+            self.reason = time_is_up(self.limits.budget.seconds)
         if self.reason is None and self.limits.is_nested and self._enclosing and self._enclosing.is_interrupted():
             self.reason = self._enclosing.reason
         return self.reason is not None
@@ -205,6 +226,11 @@ class _Watchdog:
         if self.timer:
             self.timer.set(max(0.0, seconds) + GRACE_SECONDS)
 
+    def look_at_limit(self) -> None:
+        """Set the timer for the time limit. The clock cannot tell when a budget ends, so that needs regular looks."""
+        limits = self.monitor.limits
+        self.look_again(self.monitor.seconds_left() if limits.seconds and not limits.budget else 0.0)
+
     def on_interrupt(self, frame: FrameType | None) -> None:
         """Ask the search to stop; abort it if it was asked before."""
         if self.monitor.reason is not None:
@@ -226,7 +252,7 @@ class _Watchdog:
         if paused_for():
             self.look_again()
         elif not monitor.is_interrupted():  # earlier pauses have moved the time limit
-            self.look_again(monitor.seconds_left() if monitor.limits.seconds else 0.0)
+            self.look_at_limit()
         elif self._may_go_on(is_same_call):
             self.look_again()
         else:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.limits import Limits
+from precede.checker.core.limits import Limits, ProcessorBudget
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import (
     AUTO_SEARCH,
@@ -40,7 +40,9 @@ def find_default_bounds(problem: Problem) -> Bounds:
 
 
 def check_briefly(problem: Problem, bounds: Bounds, limits: Limits, on_progress: OnProgress) -> CheckOutcome:
-    """Check the problem within other bounds, for at most `MAX_SECONDS`. Raises the errors of `model_check`."""
-    seconds = MAX_SECONDS if limits.seconds is None else min(MAX_SECONDS, limits.seconds)
-    calls, limits = ModelCalls(problem.calls.loaded, bounds), replace(limits, seconds=seconds)
+    """Check the problem within other bounds, for at most `MAX_SECONDS` of processor time.
+
+    `limits` may end it sooner. Raises the errors of `model_check`.
+    """
+    calls, limits = ModelCalls(problem.calls.loaded, bounds), replace(limits, budget=ProcessorBudget(MAX_SECONDS))
     return check_problem(replace(problem, calls=calls, bounds=bounds, search=AUTO_SEARCH, limits=limits), on_progress)

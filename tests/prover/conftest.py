@@ -16,9 +16,11 @@ def without_counterexample_search(monkeypatch):
 def without_search_after_refusal(monkeypatch):
     """Let `prove` stop at a refusal. These tests are about the refusal itself, and often of a model that is wrong.
 
-    tests/api/test_default_bounds.py has the search that follows.
+    tests/api/test_default_bounds.py has the search that follows, and tests/api/test_unproved_models.py the short runs
+    that come first.
     """
     monkeypatch.setattr(searches.Searches, "test_refused_model", lambda self: None)
+    monkeypatch.setattr(searches.Searches, "run_short", lambda self: None)
 
 
 @pytest.fixture(autouse=True)

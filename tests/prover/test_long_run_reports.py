@@ -3,6 +3,7 @@
 The oracle for a counterexample is its replay on the reference semantics, which shares no code with the long runs.
 """
 
+import re
 from dataclasses import replace
 from pathlib import Path
 
@@ -71,6 +72,7 @@ def test_a_line_is_missed_also_in_recompiled_code_and_in_a_function_of_one_line(
     assert coverage.missed_lines() == {"model.py": [3, 5]}
 
 
+@pytest.mark.slow
 def test_a_message_that_is_never_delivered_has_the_shortest_counterexample(tmp_path):
     found, calls = check_delivery(STALLS)
     assert (found.violation.exit_code, found.violation.message, found.violation.process) == (11, (1, 81), 2)
@@ -85,7 +87,8 @@ def test_prove_refutes_an_open_property_and_keeps_the_proved_one(tmp_path):
     theorem = prove(STALLS, seeds=1, trace=tmp_path / "trace.json")
     assert (theorem.verdict, theorem.exit_code) == ("violated", 11)
     assert theorem.result.verdicts == {"CausalOrder": "proved", "Delivery": "violated"}
-    assert "process 2 never delivers 1.81" in str(theorem) and "fault of precede" not in str(theorem)
+    assert "not delivered: 1.81 to 2" in theorem.explanation and re.search("CausalOrder +proved", str(theorem))
+    assert "Why 1.81 waits at 2" in str(theorem) and "fault of precede" not in str(theorem)
     assert theorem.long_runs["never_ran"] == []
     assert replay(read_trace(tmp_path / "trace.json"), STALLS).violation == "there"
 
@@ -146,7 +149,7 @@ def test_each_violation_has_its_own_run_and_the_trace_has_that_of_the_exit_code(
     assert (list(found.violations), found.violation.exit_code) == (["Delivery", "CausalOrder"], 12)
     assert (trace.violation.property, trace.bounds.processes) == ("CausalOrder", 3)
     assert replay_from_file(trace, problem.calls, tmp_path).violation == "there"
-    shown = "\n".join(map(str, Outcome(problem, 1, violated=names, long_runs=found, trace=trace).lines()))
+    shown = "\n".join(map(str, Outcome(problem, 1, violated=names, long_runs=found).lines()))
     assert "violated: Delivery; in a long run (stream) of 2 processes" in shown and "--trace" not in shown
     assert "violated: CausalOrder; in a long run (dialogue) of 3 processes" in shown
     unrecordable = replace(found, schedule=found.schedule[:-1])

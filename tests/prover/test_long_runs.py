@@ -289,7 +289,8 @@ def test_a_false_proof_does_not_reach_the_user(monkeypatch, tmp_path):
     monkeypatch.setattr(StrategyTrial, "_prove_by_induction", lambda self, way, samples: (self.outcome.names, []))
     found = prove(Crowded, sends=2, effort=100, trace=tmp_path / "trace.json")
     assert (found.verdict, found.exit_code) == ("violated", 12) and (tmp_path / "trace.json").exists()
-    assert "in a long run (random traffic) of 22 processes" in str(found) and found.explanation in str(found)
+    assert found.result.long_runs.violating_run[:2] == ("random traffic", 22) and "fault of precede" in str(found)
+    assert " ".join(found.explanation.split()) in " ".join(str(found).split())
 
 
 @pytest.mark.slow

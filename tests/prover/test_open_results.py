@@ -55,12 +55,12 @@ def test_a_property_that_is_not_inductive_is_strengthened():
 
 
 @pytest.mark.slow
-def test_a_variable_without_a_meaning_is_named_and_a_false_hint_is_not_offered(monkeypatch):
+def test_an_unknown_cause_blames_no_variable_and_a_false_hint_is_not_offered(monkeypatch):
     monkeypatch.setattr(remedies, "write_hints", lambda *_: {"low": "def low(state):\n    return max(state.clock) < 1"})
     found = leave_open("Triangular")
     assert (found.failure["step"], code_at(found.failure)) == ("receive", "if self.is_ready(node, packet):")
-    assert (found.remedy["kind"], found.remedy["variable"]) == ("rewrite", "clock")
-    assert code_at(found.remedy).endswith("+= message.number")
+    assert (found.remedy["kind"], found.remedy["variable"]) == ("search", None)
+    assert found.remedy["line"] is None and found.failure["text"] in found.remedy["text"]
     (clock, _), (needs,) = values_of("clock", found.failure), values_of("control", found.failure)
     assert len(clock) == 2 and all(needed <= had for needed, had in zip(needs, clock, strict=True))
 

@@ -7,7 +7,6 @@ the other.
 
 from __future__ import annotations
 
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -17,10 +16,9 @@ from precede.checker.api.claim_proofs import ClaimProofOptions, run_claim_proofs
 from precede.checker.api.proof import ProveOptions, run_proof, save_conditions
 from precede.checker.support.errors import UsageError
 from precede.checker.support.portable import reuse_freed_memory
-from precede.checker.support.progress import ProgressLine, text_callback
 from precede.models.catalog import CATALOG
 from ..common.declared_options import declared_option, declared_options
-from ..common.options import OPEN, console_for, json_option, reject_options, run_options
+from ..common.options import console_for, json_option, reject_options, run_options
 from ..common.result_output import report, run_job
 
 
@@ -58,20 +56,9 @@ def prove(
     reject_options("claims of the papers, such as C-KS-T4", "condition_limit", "traces")
     options = ProveOptions(ids[0], seeds=seeds, smt2=smt2, formulas=formulas, **model_values)
     reuse_freed_memory()
-    outcome = run_job(partial(run_proof, records_long_run=False), options, trace_target, json_target)
-
-    def record() -> None:
-        if outcome.has_unrecorded_run and (trace_target is not None or click.get_current_context().meta.get(OPEN)):
-            with ProgressLine() as progress:
-                text_callback(progress)("recording the counterexample (Ctrl-C skips this)")
-                outcome.record_long_run()
-
+    outcome = run_job(run_proof, options, trace_target, json_target)
     try:
-        exit_code = report(outcome, trace_target, json_target, record)
-        # A violation that only a random run of hundreds of messages has found is not printed.
-        if trace_target is None and outcome.trace_length and outcome.long_runs and outcome.long_runs.violation:
-            console_for(json_target).print("\n--trace FILE writes the counterexample, which is too long to show")
-        return exit_code
+        return report(outcome, trace_target, json_target)
     finally:
         if smt2 is not None:
             _print_conditions(smt2, save_conditions(outcome, smt2), json_target)

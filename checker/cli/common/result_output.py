@@ -74,14 +74,10 @@ def print_frames(error: PrecedeError, json_target: str | None = None) -> None:
             console_for(json_target).print(line)
 
 
-def report(
-    result: JobResult, trace_target: str | None = None, json_target: str | None = None,
-    record: Callable[[], None] = lambda: None,
-) -> int:  # fmt: skip
+def report(result: JobResult, trace_target: str | None = None, json_target: str | None = None) -> int:
     """Print a result unless JSON goes to standard output, write the requested files, and return the exit code.
 
-    If one output fails, such as a file or a pipe, the files are still written. `record` is called between the text and
-    the files, for a result whose trace takes long to make.
+    If one output fails, such as a file or a pipe, the files are still written.
     """
     out = console_for(json_target)
     try:
@@ -89,7 +85,6 @@ def report(
             for line in result.lines():
                 out.print(line)
         finally:
-            record()
             if trace_target is not None:
                 _write_traces(result, trace_target, out)
         _offer_page(result, trace_target, out)

@@ -6,7 +6,6 @@ theorem.py fills them in, stage by stage. report.py formats them as text, and ou
 from __future__ import annotations
 
 from collections import Counter
-from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -57,6 +56,7 @@ class ProofFindings:
 
     # The proof.
     invariant: list[Conjunct] = field(default_factory=list)  # that of the proved properties
+    buffer_conjuncts: list[Conjunct] = field(default_factory=list)  # those of it that only track waiting messages
     uses: dict[Condition, tuple[Conjunct, ...]] = field(default_factory=dict)  # the conjuncts that prove each condition
     conditions: int = 0  # proved verification conditions
     hard: int = 0  # those of them at which Z3 hit its resource limit with some seed
@@ -94,20 +94,10 @@ class ProofFindings:
     values: int = 0  # values compared in those calls
     uncompared: list[tuple[str, int]] = field(default_factory=list)  # (file, line) of the branches that none has taken
     repeated_delivery: str | None = None  # a violation of Integrity, if nobody has asked for that property
-    has_unrecorded_run: bool = False  # whether the counterexample is a long run that `record_long_run` has yet to get
-
-    def record_long_run(self) -> None:
-        """Make a violating long run the `trace`. That can take minutes, and Ctrl-C gives up only the trace."""
-        if self.long_runs and self.has_unrecorded_run:
-            self.has_unrecorded_run = False
-            with suppress(KeyboardInterrupt):
-                self.trace = self.long_runs.record_trace(self.question.calls)
 
     @property
     def trace_length(self) -> int | None:
-        """The steps of the counterexample, also before it is recorded; None if none fits into a trace."""
-        if self.long_runs and self.has_unrecorded_run:
-            return self.long_runs.measure_trace(self.question.calls)
+        """The steps of the counterexample, if one is recorded."""
         return len(self.trace.steps) if self.trace else None
 
     @property

@@ -60,7 +60,7 @@ def format_report(
     details = [loaded.model.title, readings_suffix(loaded.readings, loaded.model).removeprefix(", ")]
     details += [f"{name}={value}" for name, value in loaded.settings.items()]
     heading = f"{loaded.name}: {', '.join(part for part in details if part)}".removesuffix(": ")
-    if outcome.long_runs and outcome.long_runs.violation:
+    if outcome.long_runs and outcome.long_runs.violation and not outcome.trace:
         yield heading
         yield from _format_long_violation(outcome, outcome.long_runs)
     elif outcome.violated:
@@ -88,7 +88,13 @@ def format_report(
 def _format_proof(proof: ProofFindings, title: str, verbose: bool) -> Iterator[str]:
     """Yield the invariant under this title; if verbose, also what the proof rests on."""
     invariant = [one for one in proof.invariant if verbose or not HAS_EVERY_KEY.fullmatch(one.text)]
-    yield from _format_conjuncts(title, invariant, proof.notes)
+    hidden = [] if verbose else [one for one in invariant if one in proof.buffer_conjuncts]
+    shown = [one for one in invariant if one not in hidden]
+    yield from _format_conjuncts(title, shown, proof.notes)
+    if hidden:
+        count = counted(len(hidden), "statement")
+        lead = "  and" if shown else f"\n{title} has"
+        yield f"{lead} {count} about where messages are, which --verbose lists"
     if verbose:
         yield from _format_trusted_base(proof)
         yield from _format_long_runs(proof)
@@ -170,6 +176,7 @@ def _format_violation(outcome: ProofFindings, heading: str, verbose: bool) -> It
     if trace:
         shown += format_prints(outcome.question.calls, trace.bounds, trace.schedule)
     yield from report.arrange_report(heading, [verdict, *warning_lines(outcome.warnings)], shown)
+    yield from _format_other_verdicts(outcome)
 
 
 def _format_long_violation(outcome: ProofFindings, long_runs: LongRuns) -> Iterator[str | Text]:
@@ -179,13 +186,15 @@ def _format_long_violation(outcome: ProofFindings, long_runs: LongRuns) -> Itera
         yield f"  {violation}"
         if violation.cause:
             yield f"  {violation.cause}"
-    if outcome.trace_length is None:
-        yield "no violating run fits into a trace"
-    elif outcome.trace and outcome.trace.violation and len(long_runs.violations) > 1:
-        yield f"the counterexample is the run that violates {outcome.trace.violation.property}"
+    yield "there is no counterexample to show: the run does not fit into a trace, or its recording was stopped"
+    yield from _format_other_verdicts(outcome)
+
+
+def _format_other_verdicts(outcome: ProofFindings) -> Iterator[str | Text]:
+    """Yield what Z3 has proved of a model that violates a property."""
     if outcome.falsely_proved:
-        yield f"Z3 had proved the property of the translated model; {INTERNAL_ERROR}"
-    else:
+        yield f"\nZ3 had proved the property of the translated model; {INTERNAL_ERROR}"
+    elif outcome.proved:
         yield ""
         yield from _format_property_table(outcome)
 

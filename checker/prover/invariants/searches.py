@@ -2,24 +2,26 @@
 
 They need no translation into formulas, so a model that the prover refuses gets them too.
 
-A property that is not proved is searched in the runs of a plain `precede check`, in those of 4 processes and 3 sends,
-in guided random runs and in long runs. The first two have no crashes, end after 60 seconds each, and are left out if
-the user gives a bound.
+A few short random runs precede the proof. A property that is not proved is then searched in the runs of a plain
+`precede check`, and in those of 4 processes and 3 sends. All these have no crashes, and are left out if the user gives
+a bound. Guided random runs and long runs follow. Each search ends by counts or by processor time.
 """
 
 from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from copy import copy
 from dataclasses import replace
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.limits import Limits
+from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.property_records import INTEGRITY, MINIMALITY
+from precede.checker.core.property_records import INTEGRITY, MINIMALITY, violation_exit_code
+from precede.checker.core.report_limit import limit_report
 from precede.checker.core.result import Result
 from precede.checker.core.semantics import Run
 from precede.checker.render.report import explain_incomplete
@@ -27,13 +29,16 @@ from precede.checker.search.default_check import check_briefly, find_default_bou
 from precede.checker.search.directed.blocked_senders import find_blocked_sender
 from precede.checker.search.dispatch import check_problem
 from precede.checker.search.outcome import CheckOutcome
-from precede.checker.support.errors import ModelError
+from precede.checker.support.errors import ModelError, PropertyError
 from precede.checker.support.progress import Progress, format_progress
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict, worst_exit_code
 from ..long_runs import run_long
 from ..long_runs.background import BackgroundRuns
+from ..long_runs.result import LongRuns
+from ..long_runs.workloads import plan_short_workloads
 from ..notation.prose import reword
+from ..trusted.symexec.errors import UnprovableProperty
 from .base.sampling import Samples
 from .outcome import Outcome
 from .report import INTERNAL_ERROR
@@ -48,8 +53,6 @@ WIDE_PROCESSES, WIDE_SENDS = 4, 3
 """The bound of a second exhaustive search. With three processes, a test of "every other process" has only one case."""
 TRIED_PROCESSES = range(2, 7)
 """A refused model that cannot start with each of these numbers of processes is taken to be made for certain ones."""
-SIMULATED_KINDS = ("state", "packet")
-"""The kinds of a user's property that the long runs can evaluate."""
 
 Properties = Sequence[str | UserProperty]
 
@@ -149,10 +152,38 @@ class Searches:
             outcome.stopped = f"the lemma CausalOrder, which Z3 proved, is false in a long run; {INTERNAL_ERROR}"
             outcome.long_runs = None
         elif runs.violations:
-            outcome.violated = list(runs.violations)
+            self._record_long_violations(runs)
             outcome.falsely_proved = [name for name in proved if name in runs.violations]
-            outcome.violation_code = worst_exit_code(violation.exit_code for violation in runs.violations.values())
-            outcome.has_unrecorded_run = True
+
+    def run_short(self) -> None:
+        """Look for a violation in a few cheap runs beyond the bound, which may save the attempt at a proof."""
+        outcome, properties = self.outcome, self._list_testable()
+        if not (self.has_default_bound and properties and self.can_simulate()):
+            return
+        with suppress(ModelError, PropertyError):  # the model may be made for certain sizes; a later stage reports that
+            runs = run_long(
+                outcome.question.calls, properties, on_progress=self.report_progress, unproved=outcome.names,
+                plan=plan_short_workloads,
+            )  # fmt: skip
+            if runs.violations and all(map(self._can_start, TRIED_PROCESSES)):
+                self._record_long_violations(runs)
+
+    def _record_long_violations(self, runs: LongRuns) -> None:
+        outcome = self.outcome
+        outcome.long_runs, outcome.violated = runs, list(runs.violations)
+        outcome.violation_code = worst_exit_code(violation.exit_code for violation in runs.violations.values())
+
+    def record_long_run(self) -> None:
+        """Shrink a violating long run, and make it the trace. Ctrl-C and the time limit give up only the trace."""
+        outcome = self.outcome
+
+        def show(text: str) -> None:
+            self.report_progress(f"violated: {', '.join(outcome.violated)}; {text} (Ctrl-C skips the counterexample)")
+
+        if outcome.long_runs and outcome.long_runs.violation:
+            with suppress(KeyboardInterrupt, TimeoutError), limit_report(self.seconds_left()):
+                show("replaying the run")
+                outcome.trace = outcome.long_runs.record_trace(outcome.question.calls, show)
 
     def find_blocked_sender(self) -> None:
         """Look beyond the bound for a blocked sender, which would make the theorem true but useless."""
@@ -166,7 +197,8 @@ class Searches:
         """Search for a counterexample in a model that cannot be translated. The progress line says so meanwhile."""
         show = self.on_text
         self.on_text = lambda text: show(f"outside the provable subset; looking for a bug (Ctrl-C skips this): {text}")
-        if all(map(self._can_start, TRIED_PROCESSES)):
+        is_about_kind = isinstance(self.outcome.outside, UnprovableProperty)  # then the user need not wait for more
+        if not is_about_kind and all(map(self._can_start, TRIED_PROCESSES)):
             self.find_counterexample()
         elif self.has_default_bound:
             self._search_all_runs(find_default_bounds(self.outcome.question), self._list_testable())
@@ -189,8 +221,8 @@ class Searches:
 
     def find_counterexample(self) -> None:
         """Search for a violation of the properties that are not proved: in short runs first, for a short trace."""
-        outcome, testable = self.outcome, self._list_testable()
-        unproved = tuple(item for item in testable if property_name(item) not in outcome.proved)
+        outcome = self.outcome
+        unproved = tuple(item for item in self._list_testable() if property_name(item) not in outcome.proved)
         if not unproved:
             return
         # The exhaustive searches have no crashes and may take minutes, so for a theorem about crashes they come last.
@@ -201,9 +233,8 @@ class Searches:
             bounds = replace(outcome.question.bounds, processes=processes, sends=sends, sends_per_process=None)
             self._search_guided_runs(bounds, unproved)
         has_stuck_call = outcome.long_runs is not None and outcome.long_runs.has_stuck_call  # it would be stuck again
-        simulated = [item for item in testable if isinstance(item, str) or item.kind in SIMULATED_KINDS]
-        if simulated and not self._is_finished and not has_stuck_call and self.can_simulate():
-            self.run_long(simulated, proved=outcome.proved)
+        if not self._is_finished and not has_stuck_call and self.can_simulate():
+            self.run_long(self._list_testable(), proved=outcome.proved)
         if has_crashes:
             self._search_larger_bounds(unproved)
 
@@ -220,6 +251,23 @@ class Searches:
             self._search_all_runs(default, properties)
             max_states = None if self.loaded.model.direct else INITIAL_STATE_LIMIT
             self._search_all_runs(replace(default, processes=WIDE_PROCESSES, sends=WIDE_SENDS), properties, max_states)
+            self._sample_beyond(default, properties)
+
+    def _sample_beyond(self, default: Bounds, properties: Properties) -> None:
+        """Take the chains and random runs with which a plain `precede check` looks beyond its bound."""
+        from precede.checker.search.beyond import list_larger_bounds, sample_beyond
+
+        if self._is_finished:
+            return
+        outcome = self.outcome
+        problem = replace(with_bounds(outcome.question, default), properties=(*properties, *self.also_sought))
+        with LimitMonitor(Limits(seconds=self.seconds_left()), None) as watch:
+            samples = sample_beyond(problem, list_larger_bounds(problem, False), 0, watch, self.on_text)
+        raise_if_interrupted(watch.reason)
+        for trace in (sample.failure for sample in samples if not sample.error):  # the guided runs report an error
+            if trace and trace.violation:
+                outcome.violated, outcome.trace = [trace.violation.property], replace(trace, source="precede prove")
+                outcome.violation_code = violation_exit_code(trace.violation.property)
 
     def _search_all_runs(self, bounds: Bounds, properties: Properties, max_states: int | None = None) -> None:
         """Model-check a larger bound, as far as a brief search gets."""

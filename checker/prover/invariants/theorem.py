@@ -2,7 +2,7 @@
 
 `_ProofAttempt.run` goes through these stages:
 
-1. Model-check a small bound, to find simple bugs first.
+1. Model-check a small bound, and take a few short runs beyond it, to find simple bugs first.
 2. Try each strategy (strategies.py): let it propose an invariant, check that, and test it without Z3 (trial.py).
 3. If a property stays open, or the model is refused, search larger runs for a counterexample.
 
@@ -35,6 +35,7 @@ from ..trusted.symexec.context import Bookkeeping, ignoring_bookkeeping
 from ..trusted.symexec.errors import FieldIsUsed, Unsupported
 from ..trusted.symexec.translation.handlers import SymbolicProtocol
 from ..trusted.theories import user_properties
+from ..trusted.theories.user_properties import find_unprovable
 from .base.strategy import Strategy
 from .explanation.hold_back import explain_refusal
 from .findings import NEEDS_CAUSAL_ORDER
@@ -93,7 +94,7 @@ def prove_model(
     - `tests_open` searches for one if a property stays open, and for a blocked sender if one is proved.
     - `has_default_bound` lets that search cover all that a plain `precede check` does.
     - `also_sought` are properties that are only searched, and get a verdict if they are violated.
-    - Without `records_long_run`, the caller gets the trace of a violating long run by `Outcome.record_long_run`.
+    - Without `records_long_run`, a violation in a long run gets no trace.
 
     Raises UsageError for assumptions or properties that no proof covers, and the errors of a model or a property.
     """
@@ -114,14 +115,13 @@ def prove_model(
                     attempt.run(may_lower_sends, tests_open)
             except Unsupported as error:
                 outcome.outside = error
-            if outcome.outside:
+            if outcome.outside and not outcome.outside.is_in_property:
                 outcome.outside = explain_refusal(outcome.outside, problem)
             is_refusal_final = True
             if tests_refused and outcome.verdict == Verdict.UNSUPPORTED and not outcome.stopped:
                 searches.test_refused_model()
-            if records_long_run and outcome.has_unrecorded_run:
-                on_text("recording the counterexample")
-                outcome.record_long_run()
+            if records_long_run:
+                searches.record_long_run()
     except (TimeoutError, KeyboardInterrupt) as stop:
         outcome.stopped = TIMED_OUT if isinstance(stop, TimeoutError) else INTERRUPTED
     if outcome.violated or not is_refusal_final:  # one theory may have refused while another was still being tried
@@ -162,7 +162,10 @@ class _ProofAttempt:
         properties += self.searches.also_sought
         max_states = None if self.loaded.model.direct else INITIAL_STATE_LIMIT
         bounded = self.searches.model_check(self.problem, properties, max_states)
+        unprovable = find_unprovable([*self.problem.properties, *self.hints])
         if _has_hit_state_limit(bounded):  # a longer check is worth its time only if the model can be translated
+            if unprovable:
+                raise unprovable
             first = next((strategy for strategy in lookahead if not isinstance(strategy, Unsupported)), None)
             if first is None and (obstacle := next(strategies, None)):  # no proof can follow: report why
                 StrategyTrial(self.searches, self.hints).run(obstacle)
@@ -170,6 +173,11 @@ class _ProofAttempt:
             bounded = self._continue_large_check(bounded, properties, first, may_lower_sends)
         self.searches.record_bounded_check(bounded)
         if not outcome.holds_within_bound:
+            return
+        if unprovable:
+            raise unprovable
+        self.searches.run_short()
+        if outcome.violated:
             return
         if self.problem.bounds.self_addressed == "at-send":
             self._prove_with_late_own_copies()

@@ -44,6 +44,7 @@ from .base.sampling import Samples
 from .base.strategy import Strategy
 from .findings import NEEDS_CAUSAL_ORDER
 from .induction import Induction
+from .network.buffers import select_buffer_conjuncts
 from .order_free import OrderFreeStrategy
 from .report import INTERNAL_ERROR
 from .searches import Searches, with_bounds
@@ -78,6 +79,7 @@ class StrategyTrial:
                     self.outcome.uncompared = branches.uncompared
                     self._record_proof(strategy, asked, conjuncts)
                     self.outcome.has_causal_order_lemma = asked != proved
+                    self.outcome.buffer_conjuncts = select_buffer_conjuncts(conjuncts, strategy.encoding.state)
         except Unsupported as error:
             self.outcome.outside = error
 

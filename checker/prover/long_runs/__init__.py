@@ -47,13 +47,16 @@ def run_long(
     effort: float = 1,
     on_progress: Callable[[str], None] = lambda text: None,
     unproved: Collection[str] = (),
+    plan: Callable[[Collection[int]], list[Workload]] | None = None,
 ) -> LongRuns:
     """Check properties in long runs of a model. A built-in property is given by its name.
 
     `calls` is the loaded model with its bounds, which give the kinds of sends, channels and crashes.
 
     The first violation ends the work, unless its property is named in `unproved`: then the runs go on with the other
-    properties. `effort` multiplies the budget of each run. `on_progress` may raise to stop the work.
+    properties. `effort` multiplies the budget of each run. `on_progress` may raise to stop the work. `plan` gives
+    other workloads than the usual ones, from the constants in the model's code.
+
     Raises ModelError or PropertyError if the user's code raises before any violation.
     """
     remove_patch()  # the work must not depend on whether an earlier search has left its probes in the model's code
@@ -62,7 +65,8 @@ def run_long(
     coverage = LineCoverage(ModelCode([calls.model]).functions)
     # A property that reads causal pasts is costly, and so is checked at only a sample of the steps.
     result = LongRuns(sampled=[property_name(item) for item in properties if reads_past(item)])
-    planned = [*(plan_crash_workloads() if calls.bounds.crashes else ()), *plan_workloads(code.constants)]
+    with_crashes = plan_crash_workloads() if calls.bounds.crashes else []
+    planned = plan(code.constants) if plan else [*with_crashes, *plan_workloads(code.constants)]
     workloads = [workload._replace(budget=workload.budget * effort) for workload in planned]
     remaining = list(properties)
     while workloads and remaining:

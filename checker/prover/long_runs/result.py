@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -13,7 +13,7 @@ from precede.checker.core.result import Schedule
 from precede.checker.core.trace import Trace
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import worst_exit_code
-from .counterexample import fits_trace, record_violation
+from .counterexample import record_violation
 from .monitor import MAX_PAST, Violation
 
 # Why a run is shorter than planned. Of these, only OUT_OF_TIME and STUCK_CALL depend on the machine.
@@ -111,20 +111,13 @@ class LongRuns:
             "never_ran": [{"file": file, "lines": lines} for file, lines in self.never_ran.items()],
         }
 
-    def measure_trace(self, calls: ModelCalls) -> int | None:
-        """Return the steps of the run that `record_trace` tries first; None if no run fits into a trace."""
-        for violation, schedule in [(self.violation, self.schedule), *self.lesser]:
-            if violation and fits_trace(calls, self.find_run(property_name(violation.item)).processes, schedule):
-                return len(schedule)
-        return None
-
-    def record_trace(self, calls: ModelCalls) -> Trace | None:
-        """Return the trace of `violation`. If its run is too long for a trace, try the `lesser` ones; else None."""
+    def record_trace(self, calls: ModelCalls, on_text: Callable[[str], None] = lambda text: None) -> Trace | None:
+        """Return the shrunk trace of `violation`. If its run is too long for one, try the `lesser` ones; else None."""
         if self.violation is None:
             return None
         for violation, schedule in [(self.violation, self.schedule), *self.lesser]:
             processes = self.find_run(property_name(violation.item)).processes
-            if trace := record_violation(calls, processes, schedule, violation):
+            if trace := record_violation(calls, processes, schedule, violation, on_text):
                 return trace
         return None
 

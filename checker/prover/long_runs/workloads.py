@@ -16,6 +16,8 @@ from .work import WORK_PER_SECOND
 
 PROCESSES, MESSAGES, MARGIN = 7, 300, 20
 """The default size of a run, and the number of messages by which a run exceeds a constant of the model."""
+SHORT_MESSAGES = 40
+"""The size of the runs before a proof."""
 MAX_PROCESSES, MAX_BACKLOG, MAX_STREAM = 128, 1024, 2**16
 """The largest constants of a model that set a number of processes, a backlog, and a number of messages."""
 CRASH_SIZES = (3, 4, 5, 6, 8)
@@ -55,12 +57,26 @@ def plan_workloads(constants: Collection[int]) -> list[Workload]:
     ]
     if backlog > MESSAGES:  # a constant may be the size of a buffer; few processes keep the longer burst affordable
         workloads.append(Workload("backlog", 3, partial(burst, messages=backlog), budget=2 * WORK_PER_SECOND))
-    # A constant may be a number of processes. Large systems are slow, so try the two smallest, and exceed the largest.
+    return workloads + _plan_crowds(constants)
+
+
+def _plan_crowds(constants: Collection[int]) -> list[Workload]:
+    """Return workloads in case a constant is a number of processes: the two smallest, and one beyond the largest."""
     sizes = sorted(constant for constant in constants if PROCESSES - 2 < constant <= MAX_PROCESSES)
-    if sizes:
-        for processes in sorted({*sizes[:2], sizes[-1] + 2} - {PROCESSES}):
-            workloads.append(Workload("random traffic", processes, partial(random_traffic, messages=40)))
-    return workloads
+    chosen = {*sizes[:2], sizes[-1] + 2} - {PROCESSES} if sizes else ()  # large systems are slow
+    return [Workload("random traffic", processes, partial(random_traffic, messages=40)) for processes in sorted(chosen)]
+
+
+def plan_short_workloads(constants: Collection[int]) -> list[Workload]:
+    """Return the workloads that precede a proof. They take a few tenths of a second, and give short counterexamples."""
+    workloads = [
+        Workload("backlog", 2, partial(reversed_stream, messages=SHORT_MESSAGES)),
+        Workload("dialogue", 3, partial(dialogue, messages=SHORT_MESSAGES // 2, marks=())),
+        Workload("backlog", 3, partial(burst, messages=SHORT_MESSAGES)),
+        Workload("random traffic", PROCESSES, partial(random_traffic, messages=2 * SHORT_MESSAGES)),
+        *_plan_crowds([constant for constant in constants if constant <= 2 * PROCESSES]),
+    ]
+    return [workload._replace(budget=BUDGET / 6) for workload in workloads]
 
 
 def plan_crash_workloads() -> list[Workload]:
@@ -74,6 +90,13 @@ def stream(run: Simulator, messages: int) -> Sends:
         yield 1, [2]
         if not run.drain():
             return
+
+
+def reversed_stream(run: Simulator, messages: int) -> Sends:
+    """Send from process 1 to 2, which gets all messages at the end, in reverse."""
+    run.delayed, run.reversing = {(1, 2)}, {2}
+    for _ in range(messages):
+        yield 1, [2]
 
 
 def random_traffic(run: Simulator, messages: int) -> Sends:

@@ -26,6 +26,7 @@ from precede.checker.core.property_records import (
 )
 from precede.checker.support.errors import UsageError
 from precede.models import Model
+from .symexec.errors import Unsupported
 from .symexec.translation.algorithm import SymbolicAlgorithm
 from .symexec.translation.handlers import SymbolicProtocol
 from .theories.theory import Conjunct, Theory, has_only_built_in_goals
@@ -106,4 +107,8 @@ def translate_user_property(
     item: UserProperty, model: Model, encoding: SymbolicAlgorithm | SymbolicProtocol, is_weak_order: bool
 ) -> Conjunct:
     """Translate one property or hint, for the weak-order theory or for any other. Raises Unsupported."""
-    return translate_property(item, model, encoding, WeakPastArgument(model) if is_weak_order else None)
+    try:
+        return translate_property(item, model, encoding, WeakPastArgument(model) if is_weak_order else None)
+    except Unsupported as error:
+        error.is_in_property = True
+        raise

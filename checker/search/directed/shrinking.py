@@ -50,10 +50,12 @@ class Shrinker:
     should_stop: Callable[[], bool] = lambda: False
     on_text: Callable[[str], None] = lambda text: None
     fixed_calls: CachedCalls | None = None  # if given, all candidates use these, and so keep their processes
+    reductions: tuple[Reduction, ...] = REDUCTIONS
 
     def __post_init__(self) -> None:
         self.property = property_name(self.item)
         self.tried = 0  # the number of candidates replayed
+        self.steps = 0  # the sum of their lengths
         self._calls_for = cache(partial(CachedCalls, self.loaded))
 
     def replay(self, bounds: Bounds, schedule: Schedule, loop: int | None = None) -> ViolatingRun:
@@ -69,7 +71,7 @@ class Shrinker:
         previous_size = None
         while previous_size != measure_run(current) and not self.should_stop():
             previous_size = measure_run(current)
-            for reduction in REDUCTIONS:
+            for reduction in self.reductions:
                 current = self._apply_reduction(current, reduction)
         bounds, script = renumber_processes(current.bounds, current.script)
         renumbered = self._replay_candidate(bounds, script, lasso=current.loop is not None)
@@ -98,6 +100,7 @@ class Shrinker:
         if self.fixed_calls and bounds.processes != current.bounds.processes:
             return None
         self.tried += 1
+        self.steps += len(script)
         processes, sends, steps, *_ = measure_run(current)
         self.on_text(f"{self.tried:,} smaller runs tried: {processes} processes, {sends} sends, {steps} steps are left")
         run = self._replay_candidate(bounds, script, lasso=current.loop is not None)

@@ -12,12 +12,10 @@ from ...long_runs.model_code import MAX_BITS
 from ...notation.variables import Variable
 from ...trusted.smt import terms as smt
 from ...trusted.smt.terms import INT, Symbol, Term
-from ...trusted.symexec.encoding.shapes import walk_shapes
-from ...trusted.symexec.loops.loop_variables import has_message
 from ...trusted.symexec.translation.model_interface import STATE
-from ...trusted.theories.network.redundant_fields import find_collections
 from ...trusted.theories.theory import WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Conjunct
 from ..induction import Induction
+from ..network.buffers import find_buffers
 from ..outcome import Outcome
 from .diagnosis import Failure
 from .small_states import Size, SmallState, StateFinder
@@ -114,8 +112,7 @@ class FailureAnalysis:
         """Return the variables that the condition reads, or that flow into those, which no candidate determines."""
         determined = {symbol for conjunct in self.finder.candidates for symbol in _find_determined(conjunct)}
         # The causal past does not determine a buffer, and need not: clauses about the whole system describe it.
-        collections = find_collections(self.induction.strategy.encoding.state)
-        buffers = tuple(f"{path}." for path, shape in collections if any(map(has_message, walk_shapes(shape))))
+        buffers = find_buffers(self.induction.strategy.encoding.state)
         return [
             variable
             for variable in self.select_variables(self._find_relevant_symbols() - determined)

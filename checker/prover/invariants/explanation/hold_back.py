@@ -18,7 +18,7 @@ from precede.checker.core.problem import Problem
 from precede.models import Model, Packet, Step
 from ...long_runs.model_code import ModelCode
 from ...trusted.symexec.errors import NOT_COVERED, RESTART, Location, Unsupported, UnsupportedName, source_location
-from ...trusted.symexec.obstacles import add_other_obstacles, suggest_loop_remedy
+from ...trusted.symexec.obstacles import STORES_INPUT, add_other_obstacles, suggest_loop_remedy
 from ...trusted.symexec.translation.algorithm import translate_direct
 from ...trusted.symexec.translation.model_interface import overrides
 from ...trusted.theories.ghost_counters.conditions import ITERATION_STEPS
@@ -192,6 +192,8 @@ class _BufferCode:
 
     def has_obstacle(self, obstacle: Unsupported) -> bool:
         """Return whether an obstacle lies in this code, or in types that a direct model may have or does not need."""
+        if obstacle.what == STORES_INPUT:
+            return False
         if isinstance(obstacle, UnsupportedName):  # a float in the loop may be part of the rule
             return obstacle.place in set(self._list_lines(with_loops=False))
         if not self._is_about_whole_method(obstacle):

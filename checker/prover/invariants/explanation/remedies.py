@@ -6,10 +6,9 @@ The first of these that applies is chosen:
 2. The condition is false only near a constant of the code: *search* beyond it, or *rewrite* it if no search gets there.
 3. A known limit of the theory applies, or a side condition of the translation fails: name it, with its line.
 4. No small state breaks the condition, and the search hit a resource limit: say so.
-5. The step depends on a variable that no candidate conjunct determines: name that variable.
-6. Otherwise, *search* a larger bound.
+5. Otherwise the cause is unknown: name the open condition, blame no variable, and advise to *search* a larger bound.
 
-No rewrite is sure to help in the cases 3 to 5, so they advise none.
+No rewrite is sure to help in the cases 3 and 4, so they advise none.
 """
 
 from __future__ import annotations
@@ -22,16 +21,14 @@ from precede.checker.support.errors import PrecedeError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.shell import format_command
 from ...notation.variables import Variable
-from ...trusted.smt.terms import INT
 from ...trusted.symexec.translation.handlers import SymbolicProtocol
-from ...trusted.symexec.translation.model_interface import STATE
 from ..base.event_clocks import find_event_clocks
 from ..outcome import Outcome
 from .diagnosis import Remedy
 from .failure_analysis import FailureAnalysis
 from .hint_synthesis import write_hints
 from .small_states import SmallState
-from .source_lines import SourceLine, read_line
+from .source_lines import SourceLine
 
 HINT_FILE = "hints.py"
 Prove = Callable[[Sequence[str]], Outcome]
@@ -54,9 +51,8 @@ def choose_remedy(analysis: FailureAnalysis, flags: Sequence[str], prove: Prove)
         return _name_limit(text, analysis.name_subject(), analysis.find_statement())
     if not analysis.state and outcome.hit_limit:
         return Remedy("effort", "the search for a proof ended at the resource limit of --effort", is_limit=True)
-    if undetermined:
-        return _name_undetermined(analysis, undetermined)
-    return suggest_larger_bound(outcome, flags, "precede knows no invariant that closes this gap")
+    reason = f"precede finds no invariant with which to show that {analysis.condition.text}, and does not know why"
+    return suggest_larger_bound(outcome, flags, reason)
 
 
 def format_check_command(outcome: Outcome, flags: Sequence[str], processes: int, sends: int) -> str:
@@ -116,15 +112,6 @@ def _name_event_clock(analysis: FailureAnalysis) -> Remedy | None:
             text = f"{variable.name} ticks at deliveries too. Such a clock is proved only in a direct model"
             return _name_limit(text, variable.name, analysis.source.find_change(variable.name, ticks[variable.symbol]))
     return None
-
-
-def _name_undetermined(analysis: FailureAnalysis, undetermined: Sequence[Variable]) -> Remedy:
-    """Name the variable that is likely the source of the others: a plain number of the state before a set."""
-    variable = min(undetermined, key=lambda x: (x.symbol.role != STATE, x.symbol.sort != INT, len(x.symbol.takes)))
-    text = f"the step depends on {variable.name}, and precede finds no count of messages that says what it holds"
-    return _name_limit(
-        text, variable.name, _find_computation(analysis, variable) or read_line(*analysis.condition.place)
-    )
 
 
 def _suggest_hints(analysis: FailureAnalysis, variables: Sequence[Variable], prove: Prove) -> Remedy | None:

@@ -20,11 +20,12 @@ from precede.checker.support.verdicts import Verdict
 from precede.proofs.framework.solver import defer_signals
 from ...trusted.symexec.context import ignoring_bookkeeping
 from ...trusted.symexec.errors import Location, Unsupported
-from ...trusted.symexec.obstacles import suggest_loop_remedy
+from ...trusted.symexec.obstacles import blame_stored_input, suggest_loop_remedy
 from ...trusted.symexec.translation import rule_model
 from ...trusted.symexec.translation.algorithm import translate_direct
 from ...trusted.symexec.translation.model_interface import STATE, overrides
 from ...trusted.symexec.translation.waiting import IS_KEPT, LEAVES_UNCHANGED
+from ..explanation.driver import explain_outcome
 from ..explanation.hold_back import advise_direct_model, suggest_outbox
 from ..outcome import Outcome
 from ..searches import Searches
@@ -39,11 +40,13 @@ SAFETY = (CAUSAL_ORDER.name, FIFO_ORDER.name, INTEGRITY.name)
 
 
 def prove_rule(
-    outcome: Outcome, hints: Sequence[UserProperty], effort: int, seconds: float | None, on_text: Callable[[str], None]
-) -> None:
+    outcome: Outcome, hints: Sequence[UserProperty], effort: int, seconds: float | None, on_text: Callable[[str], None],
+    flags: Sequence[str] = (),
+) -> None:  # fmt: skip
     """Fill in `outcome.rule`, if the model is neither proved nor refuted, and only buffers what a direct one refuses.
 
     `seconds` is the time limit of the whole attempt. At it, or at Ctrl-C, the outcome keeps what is known so far.
+    `flags` are as in `explain_outcome`.
     """
     if outcome.verdict not in (Verdict.OPEN, Verdict.UNSUPPORTED) or outcome.stopped or not _may_have_rule(outcome):
         return
@@ -53,7 +56,7 @@ def prove_rule(
     try:
         time_limit = nullcontext() if seconds is None else poll_stuck_calls(lambda _: searches.seconds_left())
         with time_limit, closing(searches.background):
-            _prove_and_compare(searches, hints)
+            _prove_and_compare(searches, hints, flags)
     except (TimeoutError, KeyboardInterrupt) as stop:
         outcome.stopped = TIMED_OUT if isinstance(stop, TimeoutError) else INTERRUPTED
         _note_failure(outcome.rule, outcome.stopped)
@@ -63,6 +66,8 @@ def prove_rule(
 
 
 def _may_have_rule(outcome: Outcome) -> bool:
+    if outcome.outside and outcome.outside.is_in_property:
+        return False
     model = outcome.question.calls.model
     has_other_steps = any(overrides(model, name) for name in ("internal", "signal", "joint")) or find_hooks(model)[0]
     return not (model.direct or model.semantic or has_other_steps) and bool(_list_properties(outcome.question))
@@ -80,6 +85,7 @@ def _describe_error(error: Exception) -> str:
     error.others = []
     if error.place and error.place[0] == rule_model.__file__:  # a line of the wrapper, which the user cannot change
         return error.what
+    blame_stored_input(error)
     suggest_loop_remedy(error)
     return str(error).removeprefix("unsupported: ")
 
@@ -91,7 +97,7 @@ def _note_failure(result: RuleResult | None, reason: str) -> None:
         result.reason = reason
 
 
-def _prove_and_compare(searches: Searches, hints: Sequence[UserProperty]) -> None:
+def _prove_and_compare(searches: Searches, hints: Sequence[UserProperty], flags: Sequence[str]) -> None:
     outcome, problem = searches.outcome, searches.outcome.question
     seen, model = observe_runs(problem), problem.calls.loaded.model
     if not seen.can_be_direct or not (buffer := seen.find_buffer()):
@@ -127,6 +133,9 @@ def _prove_and_compare(searches: Searches, hints: Sequence[UserProperty]) -> Non
         lossy = build_rule(model, buffer, problem.calls.start(1), must_keep=False)
         proof = _prove(searches, with_model(problem, lossy, bounds), safety, hints)
         result.reason = _explain_unproved(proof, result.buffer) or _explain_drop(names, drops, str(result.reason))
+    if proof.verdict == Verdict.OPEN and not proof.proved:
+        _adopt_diagnosis(outcome, proof, hints, flags)
+    proof.induction = None  # it is large
     if proof.stopped in (TIMED_OUT, INTERRUPTED):
         outcome.stopped = proof.stopped
     if not proof.proved or proof.violated or proof.stopped:
@@ -140,7 +149,22 @@ def _prove(searches: Searches, problem: Problem, names: tuple[str, ...], hints: 
     return prove_model(
         replace(problem, properties=names), hints, seeds=searches.outcome.seeds, effort=searches.effort,
         seconds=searches.seconds_left(), on_text=searches.on_text, tests_open=False, records_long_run=False,
+        keep_induction=True,
     )  # fmt: skip
+
+
+def _adopt_diagnosis(outcome: Outcome, proof: Outcome, hints: Sequence[UserProperty], flags: Sequence[str]) -> None:
+    """Give the model the diagnosis of its rule's open `proof`. That has no buffer, so the buffer is not to blame."""
+    if outcome.remedy and not outcome.remedy.direct_model:  # the model's own diagnosis has found another cause
+        return
+    if any(text in reason for text in (IS_KEPT, LEAVES_UNCHANGED) for reason in proof.reasons.values()):
+        return  # the proof has failed at the waiting of a packet, and not at the rule
+    proof.larger_checks = outcome.larger_checks
+    explain_outcome(proof, hints, flags, formulas=False)
+    if proof.failure and (remedy := proof.remedy):
+        if remedy.kind == "invariant":  # it has not been tried on the whole model
+            remedy = replace(remedy, text=f"for the delivery rule alone, {remedy.text}")
+        outcome.failure, outcome.remedy, outcome.lost = proof.failure, remedy, proof.lost
 
 
 def _explain_drop(names: Sequence[str], drops: Sequence[Location], failure: str) -> str | None:

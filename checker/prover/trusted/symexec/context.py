@@ -22,6 +22,7 @@ from typing import Any
 
 import numpy as np
 
+from .errors import StoredInput
 from .magnitudes import Magnitudes
 
 
@@ -112,6 +113,8 @@ class Translation:
     """The functions under `functools.cache` whose cached results have been compared with their code."""
     cache_arguments: dict[Any, dict[object, Any]] = field(default_factory=dict)
     """For each of these functions, one symbolic argument list of each combination of types."""
+    stored_inputs: dict[StoredInput, None] = field(default_factory=dict)
+    """In order, the objects of packets that code has stored in the state. They only serve to explain a refusal."""
     _serials: Counter[str] = field(default_factory=Counter)
     """How many numbers `next_serial` has given out for each purpose."""
 

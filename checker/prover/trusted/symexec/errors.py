@@ -14,7 +14,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, NamedTuple
 
 from precede.checker.support.errors import SpecificationError
 from precede.checker.support.notebook_cells import name_source
@@ -29,18 +29,37 @@ NO_REWRITE = f"no rewrite is known to make this provable; {CHECK_COVERS}"
 RESTART = "restart the kernel of the notebook, or Python, so that the file is loaded as it is now"
 READS_CHANGES = "an iteration of this loop reads what another one changes"
 RETURNS_BY_ORDER = "what is returned depends on the order of the loop"
+DEPENDS_ON_ORDER = "depends on the order of this loop"
+HAS_ALIAS = "another name may refer to it"
+
+
+class StoredInput(NamedTuple):
+    """The code at `location` has put the mutable object `source` of a packet into the part `target` of the state."""
+
+    source: str
+    target: str
+    location: Location
+
+
+def strip_object_numbers(text: str) -> str:
+    """Remove the numbers of the objects of one name, as in "log (object 2)". They mean nothing to the user."""
+    return re.sub(r" \(object \d+\)", "", text)
 
 
 class Unsupported(SpecificationError):
     """The model uses an unsupported construct: `what` it is, what to write `instead`, and its source line, `place`."""
 
+    is_in_property = False
+    """Whether the obstacle is in a property or a hint, so that the model is not to blame."""
+
     def __init__(self, what: str, instead: str = NOT_COVERED) -> None:
-        # The evaluator numbers the objects of one name, as in "log (object 2)". The number means nothing to the user.
-        self.what, self.instead = re.sub(r" \(object \d+\)", "", what), instead
+        self.what, self.instead = strip_object_numbers(what), instead
         super().__init__(self.what)
         self.place: Location | None = None
         self.others: list[Unsupported] = []
         """Further obstacles in the same model."""
+        self.stored_inputs: Iterable[StoredInput] = ()
+        """As in the `Translation` that has met this obstacle."""
 
     @property
     def is_curable(self) -> bool:
@@ -59,6 +78,12 @@ class Unsupported(SpecificationError):
 
 class UnsupportedName(Unsupported):
     """The code uses a function or a constant that has no translation, wherever it stands."""
+
+
+class UnprovableProperty(Unsupported):
+    """No proof covers a property of this kind, however it is written."""
+
+    is_in_property = True
 
 
 class MissingShape(Unsupported):

@@ -13,6 +13,7 @@ from __future__ import annotations
 import ast
 import builtins
 import inspect
+import re
 from collections.abc import Iterator
 from contextlib import suppress
 from types import FunctionType, GenericAlias, ModuleType
@@ -22,7 +23,16 @@ from precede.checker.core.code.classes import is_user_class
 from precede.checker.core.code.reach import HANDLERS
 from precede.models import Model
 from . import rewrite_advice as advice
-from .errors import NOT_COVERED, READS_CHANGES, RETURNS_BY_ORDER, Unsupported, source_location
+from .errors import (
+    DEPENDS_ON_ORDER,
+    HAS_ALIAS,
+    NOT_COVERED,
+    READS_CHANGES,
+    RETURNS_BY_ORDER,
+    Unsupported,
+    source_location,
+    strip_object_numbers,
+)
 from .introspection.classes import FORMATTERS, is_struct
 from .introspection.definitions import find_definition
 from .library.library_calls import is_translated
@@ -39,11 +49,15 @@ TEST_EACH_RESULT = (
 )
 LOOP_REMEDIES = {READS_CHANGES: MARK_FIRST, CHANGES_SOURCE: MARK_FIRST, RETURNS_BY_ORDER: TEST_EACH_RESULT}
 """The remedy by obstacle, for a loop that is not about a buffer. tests/prover/test_remedies.py follows them."""
+STORES_INPUT = "an object of the packet is stored in the state, where it may be changed in place"
+STORE_COPY = "store a copy: write `copy.deepcopy(x)` in place of that object x"
 
 
 def add_other_obstacles(error: Unsupported, model: Model) -> Unsupported:
     """Return one error that has all further obstacles in its `others`. Those that no rewrite can avoid come first."""
     obstacles = [error, *error.others]
+    for obstacle in obstacles:
+        blame_stored_input(obstacle)
     for obstacle in _Scan(model).run():
         if not any((obstacle.what, obstacle.place) == (known.what, known.place) for known in obstacles):
             obstacles.append(obstacle)
@@ -54,6 +68,19 @@ def add_other_obstacles(error: Unsupported, model: Model) -> Unsupported:
     error.others = []
     first.others = others
     return first
+
+
+def blame_stored_input(obstacle: Unsupported) -> None:
+    """If an obstacle is about an object that both a packet and the state hold, move it to the line that stores that."""
+    what = obstacle.what.removeprefix("the loop changes ")
+    is_alias = what.endswith(HAS_ALIAS)
+    if not (is_alias or what.endswith(DEPENDS_ON_ORDER)):
+        return
+    for source, target, location in obstacle.stored_inputs:
+        names = (source, strip_object_numbers(target)) if is_alias else (source,)
+        if any(re.match(rf"{re.escape(name)}\W", what) for name in names):
+            obstacle.what, obstacle.instead, obstacle.place = STORES_INPUT, STORE_COPY, location
+            return
 
 
 def suggest_loop_remedy(obstacle: Unsupported) -> None:

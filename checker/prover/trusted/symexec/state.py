@@ -204,6 +204,7 @@ class State:
                 raise Unsupported(f"the step has more than {MAX_NODES:,} operations")
             yield
         except Unsupported as error:
+            error.stored_inputs = self.translation.stored_inputs
             raise error.at(self.location) from None
         finally:
             self.location = before

@@ -22,7 +22,7 @@ still reach d.
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from precede.checker.core.causal_past import Sent
 from precede.checker.core.properties import UserProperty
@@ -33,7 +33,7 @@ from ..smt.solver import is_valid
 from ..smt.terms import DEST, INT, PROCESS, RANK, Term
 from ..symexec import values as sym
 from ..symexec.encoding.shapes import arbitrary_value
-from ..symexec.errors import Unsupported, locate_errors, source_location
+from ..symexec.errors import UnprovableProperty, Unsupported, locate_errors, source_location
 from ..symexec.evaluator import Evaluator, Extension, Proceed
 from ..symexec.interpreter import Interpreter
 from ..symexec.operations.iteration import to_set
@@ -50,6 +50,12 @@ from .theory import REQUIRED, Conjunct
 
 PASTS = {STATE: STATE_PAST, CONTROL: COPY_PAST}
 """For each holder its past, as functions: `known(k)` counts the messages of k in it, `seen(k, d)` those known to d."""
+PARAMETERS = frozenset({"model", "process", "state", "packet", "past"})
+"""The parameters that a provable property may have."""
+LEAVE_OUT = (
+    "a proof covers only properties of one process's state, or of one packet. Repeat the command without this one, "
+    "and give it to `precede check --property`"
+)
 
 
 class Past:
@@ -145,6 +151,16 @@ def _build_conjunct(evaluator: Evaluator, holder: str, formula: Term, text: str)
     return Conjunct(holder, smt.forall([x for x in whole.free if x not in (ME, SENDER, NUMBER, TO)], whole), text)
 
 
+def find_unprovable(properties: Iterable[str | UserProperty]) -> UnprovableProperty | None:
+    """Return the refusal of the first property that is about neither one process's state nor one packet, if any."""
+    for item in properties:
+        if not isinstance(item, str) and not (item.kind in ("state", "packet") and item.needs <= PARAMETERS):
+            error = UnprovableProperty(f"{item.name} is a {item.kind} property", LEAVE_OUT)
+            error.place = source_location(unwrap_partial(item.function)[0])
+            return error
+    return None
+
+
 def translate_property(
     user_property: UserProperty,
     model: Model,
@@ -155,6 +171,8 @@ def translate_property(
 
     `algorithm` is the model as formulas. A theory that describes pasts in another way passes its own `pasts`.
     """
+    if unprovable := find_unprovable([user_property]):
+        raise unprovable
     holder = STATE if user_property.kind == "state" else CONTROL
     pasts = pasts or PastArgument()
     evaluator = Interpreter(algorithm.translation, [pasts])
@@ -166,8 +184,6 @@ def translate_property(
     function, _, _ = unwrap_partial(user_property.function)
     # Errors get the property's file and line, and its code is held to the same checks as the model's (`continuing`).
     with locate_errors(source_location(function)), continuing(algorithm.translation):
-        if user_property.kind not in ("state", "packet") or not user_property.needs <= inputs.keys():
-            raise Unsupported(f"{user_property.name} is a {user_property.kind} property")
         if holder == CONTROL:
             _require_no_relays(algorithm)
         answer = _call_property(evaluator, user_property, inputs)

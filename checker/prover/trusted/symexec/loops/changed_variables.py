@@ -22,7 +22,7 @@ from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..checkpoints import Checkpoint
-from ..errors import Unsupported
+from ..errors import DEPENDS_ON_ORDER, HAS_ALIAS, Unsupported
 from ..evaluator import Evaluator
 from ..introspection.names import assigned_names, mentioned_names, root_name, walk_scope
 from ..operations.collection_methods import APPENDING_METHODS, MUTATING_METHODS
@@ -82,7 +82,7 @@ def only_grows(name: str, loop: ast.For, scope: Scope) -> bool:
 
 def order_error(evaluator: Evaluator, name: str) -> Unsupported:
     """Return the error for reading a variable whose value depends on the order of the current loop."""
-    return Unsupported(f"{name} depends on the order of this loop").at(evaluator.location)
+    return Unsupported(f"{name} {DEPENDS_ON_ORDER}").at(evaluator.location)
 
 
 def order_errors(evaluator: Evaluator, names: Iterable[str]) -> dict[str, Unsupported]:
@@ -176,7 +176,7 @@ class Carried:
             else:
                 self._replace_constant(name, value)
         for name in self.inside:
-            error = Unsupported(f"the loop changes {name}, and another name may refer to it")
+            error = Unsupported(f"the loop changes {name}, and {HAS_ALIAS}")
             renew(evaluator, name, error.at(evaluator.location), self.sharing)
 
     def _replace_constant(self, name: str, value: Value) -> None:

@@ -10,15 +10,16 @@ That ends in `write_heap_var`, which stores it.
 
 from __future__ import annotations
 
+from precede.models import Message
 from ...smt import terms as smt
 from .. import values as sym
-from ..errors import Unsupported
+from ..errors import StoredInput, Unsupported
 from ..evaluator import Evaluator
 from ..introspection.classes import field_names, is_dict_struct
 from ..values import Origin, SymTuple, Value
 from ..values.heap import CONTENTS, OTHER_CHANGE
 from ..values.preconditions import require_eager
-from ..values.sites import Sharing, Site, find_ancestors
+from ..values.sites import Sharing, Site, find_ancestors, find_sites
 
 
 def set_contents(evaluator: Evaluator, target: Value, contents: Value, how: str = OTHER_CHANGE) -> None:
@@ -47,8 +48,20 @@ def write_heap_var(evaluator: Evaluator, target: Value, part: int, value: Value,
     # `change_guard` is the condition of the change within its statement, as `ready` is in `ready and queue.pop(0)`.
     guard = evaluator.change_guard
     evaluator.heap.write(target, part, value, evaluator.memory, guard=guard, path=evaluator.path, how=how)
+    _note_stored_input(evaluator, target, part, value)
     for site in sym.sites_of(target):
         invalidate_readers(evaluator, site)
+
+
+def _note_stored_input(evaluator: Evaluator, target: Value, part: int, value: Value) -> None:
+    """Log the outermost object of a packet that this write has added to the state, unless it buffers a message."""
+    owners = [site for site in sym.sites_of(target) if site.name.startswith("state")]
+    if not owners or any(sym.is_a(one, Message) for one in sym.all_parts(value)):
+        return
+    old = find_sites(target if owners[0].struct is None else target.items[part])
+    if added := [site.name for site in find_sites(value) if site.name.startswith("control") and site not in old]:
+        stored = StoredInput(min(added, key=len), owners[0].heap_vars[part], evaluator.location)
+        evaluator.translation.stored_inputs[stored] = None
 
 
 def invalidate_readers(evaluator: Evaluator, changed: Site) -> None:

@@ -20,7 +20,7 @@ from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..checkpoints import Checkpoint
-from ..errors import Unsupported
+from ..errors import DEPENDS_ON_ORDER, Unsupported
 from ..evaluator import FALLS_THROUGH, Extension, Flow, LoopSource, Proceed
 from ..introspection.names import assigned_names
 from ..loops.loop_sources import CHANGES_SOURCE, is_disturbed_since
@@ -111,7 +111,7 @@ class Unrolling(Extension):
         """Raise Unsupported unless these iterations are idle. Return the scratch variables, which become unreadable."""
         evaluator = self.evaluator
         for name in scratch:
-            evaluator.bind(name, Unsupported(f"{name} depends on the order of this loop"))
+            evaluator.bind(name, Unsupported(f"{name} {DEPENDS_ON_ORDER}"))
         before, assigned = Checkpoint(evaluator), set[str]()
         for bound, test, item, _ in others:
             with (

@@ -23,7 +23,7 @@ from typing import NamedTuple
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
-from ..errors import Unsupported
+from ..errors import DEPENDS_ON_ORDER, HAS_ALIAS, Unsupported
 from ..introspection.classes import field_names
 from .representation import Branch, Maybe, Origin, SymCollection, SymTuple, Unreadable, Value
 from .sites import CONSTANT, Sharing, Site, Variables, find_sites, map_parts
@@ -201,7 +201,7 @@ class Heap:
 
         def read_part(heap_var: str) -> Value:
             if heap_var in self.write_only:
-                return Unreadable(Unsupported(f"{site.name} depends on the order of this loop"))
+                return Unreadable(Unsupported(f"{site.name} {DEPENDS_ON_ORDER}"))
             if isinstance(contents := memory[heap_var], Unsupported):
                 return Unreadable(contents)
             return sym.substitute(contents, at) if at else contents
@@ -263,7 +263,7 @@ class Heap:
 
 
 def _alias_error(name: str) -> Unsupported:
-    return Unsupported(f"{name} is changed in place, and another name may refer to it")
+    return Unsupported(f"{name} is changed in place, and {HAS_ALIAS}")
 
 
 def merge_heap_var(test: Term, new: Value, old: Value) -> Value:
