@@ -1,10 +1,10 @@
 """Measure how many faults in the code that decides verdicts are caught by the tests that CI always runs.
 
-Each mutant is one change by Cosmic Ray, at a random place inside a function of a file that is drawn by its size. One
-pass finds the tests that reach each statement, or call its kernel; build/mutation keeps that until a source changes.
-Each mutant is then put into a fork of this process, where those tests of its folder run, the quickest first, until one
-fails, crashes or hangs. A failure counts only if the test passes without the mutant, and is not about wording or a
-number of conditions. No file is changed.
+Each mutant is one change at a random place inside a function of a file that is drawn by its size: a deleted statement,
+or a change by Cosmic Ray. One pass finds the tests that reach each statement, or call its kernel; build/mutation keeps
+that until a source changes. Each mutant is then put into a fork of this process, where those tests of its folder run,
+the quickest first, until one fails, crashes or hangs. A failure counts only if the test passes without the mutant, and
+is not about wording or a number of conditions. No file is changed.
 
 Code that runs on import, and commands that a test starts, do not see the mutant. Its tests also have a budget of time.
 So the score is a lower bound. Exit code: 0 if at least 90 % are caught, else 1.
@@ -72,6 +72,8 @@ HANG_SECONDS = 12
 BLOCKED_SECONDS = 300
 MAX_MEMORY_BYTES = 2 << 30
 REQUIRED_SCORE = 0.9
+DELETED_SHARE = 0.3
+"""The default share of the mutants that delete a statement."""
 
 
 @dataclass(frozen=True)
@@ -118,12 +120,37 @@ def map_statements(source: str) -> dict[tuple[int, int], int]:
     return statements
 
 
-def draw_mutant(files: list[Path], generator: random.Random) -> Mutant:
+def is_deletable(node: ast.AST) -> bool:
+    """Return whether a statement can be lost quietly. Without the assignment of a name, its next use just crashes."""
+    if isinstance(node, ast.Assign):
+        return all(isinstance(target, ast.Attribute | ast.Subscript) for target in node.targets)
+    if isinstance(node, ast.Expr):
+        return not isinstance(node.value, ast.Constant)  # a docstring
+    return isinstance(node, ast.Raise | ast.AugAssign | ast.Delete | ast.Break | ast.Continue)
+
+
+def list_deletions(file: Path) -> Iterator[Mutant]:
+    """Yield the file with `pass` in place of each deletable statement of a function. All lines keep their numbers."""
+    source = file.read_text("utf-8")
+    lines, statements = source.splitlines(keepends=True), map_statements(source)
+    for node in filter(is_deletable, ast.walk(ast.parse(source))):
+        if (node.lineno, node.col_offset) in statements:
+            blank = [lines[node.lineno - 1][: node.col_offset], "pass", "\n" * (node.end_lineno - node.lineno + 1)]
+            mutated = "".join([*lines[: node.lineno - 1], *blank, *lines[node.end_lineno :]])
+            yield Mutant(file, node.lineno, node.lineno, mutated)
+
+
+def draw_mutant(files: list[Path], generator: random.Random, deleted_share: float) -> Mutant:
     """Draw a file, a place in it, and only then a change. Otherwise the eleven variants of each `+` would dominate."""
     provider = OperatorProvider()
     operators = [provider[name]() for name in sorted(provider) if not provider[name].arguments()]
+    deletes = deleted_share > 0 and generator.random() < deleted_share
     while True:
         (file,) = generator.choices(files, [file.stat().st_size for file in files])
+        if deletes:
+            if deletions := list(list_deletions(file)):
+                return generator.choice(deletions)
+            continue
         source = file.read_text("utf-8")
         nodes, statements = list(ast_nodes(get_ast(source))), map_statements(source)
         for index in generator.sample(range(len(nodes)), len(nodes)):
@@ -392,6 +419,10 @@ def main() -> int:
     parser.add_argument("--count", type=int, default=300, help="default: 300")
     parser.add_argument("--seed", type=int, default=0, help="default: 0")
     parser.add_argument("--seconds", type=float, default=20, help="the budget of each mutant, or inf; default: 20")
+    parser.add_argument(
+        "--deletions", metavar="SHARE", type=float, default=DELETED_SHARE,
+        help=f"the share of mutants that delete a statement, from 0 to 1; default: {DELETED_SHARE}",
+    )  # fmt: skip
     parser.add_argument("--only", metavar="N,N", help="try only the mutants with these numbers")
     parser.add_argument("--edits", metavar="FILE", type=Path, help="try the edits in this file instead of random ones")
     parser.add_argument("-k", default="", help="select tests by name, as pytest does")
@@ -402,7 +433,9 @@ def main() -> int:
     edits = list(read_mutants(options.edits)) if options.edits else []
     numbers = range(1, (len(edits) or options.count) + 1)
     mutants = {
-        number: edits[number - 1] if edits else draw_mutant(files, random.Random(f"{options.seed} {number}"))
+        number: edits[number - 1]
+        if edits
+        else draw_mutant(files, random.Random(f"{options.seed} {number}"), options.deletions)
         for number in numbers
         if not options.only or str(number) in options.only.split(",")
     }
