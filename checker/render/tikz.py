@@ -9,8 +9,8 @@ import unicodedata
 
 from .shapes import Caption, Outline, Picture, Point
 
-POINTS_PER_PIXEL = 0.6
-"""At this scale the narrowest diagram is 16 cm wide, and its labels have about 8 pt."""
+LINE_WIDTH = 344
+"""In points: a line of the class `article` has 345. The narrowest diagram then has labels of about 6 pt."""
 MAX_POINTS = 16_000
 """TeX has no longer dimension."""
 FONT_SCALE = 0.96
@@ -32,14 +32,14 @@ GREEK = "αβγδεζηθικμνξπρστυφχψωΓΔΘΞΠΣΦΨΩ"
 
 def to_tikz(picture: Picture) -> str:
     """Return a `tikzpicture` environment, in ASCII."""
-    unit = min(POINTS_PER_PIXEL, MAX_POINTS / max(picture.width, picture.height))
+    unit = min(LINE_WIDTH / picture.width, MAX_POINTS / picture.height)
     used = ((shape.colour,) if isinstance(shape, Caption) else (shape.fill, shape.stroke) for shape in picture.shapes)
     colours = sorted({colour for some in used for colour in some if colour})
     definitions = [f"\\definecolor{{{_colour(colour)}}}{{HTML}}{{{colour[1:].upper()}}}%" for colour in colours]
     commands = [_node(shape, unit) if isinstance(shape, Caption) else _path(shape, unit) for shape in picture.shapes]
     lines = [
         "% A space-time diagram by precede. Load \\usepackage{tikz}, and \\input this file.",
-        "\\begin{tikzpicture}[x=1pt, y=-1pt, every node/.style={inner sep=0pt}]%",
+        "\\noindent\\begin{tikzpicture}[x=1pt, y=-1pt, every node/.style={inner sep=0pt}]%",
         *definitions,
         f"\\useasboundingbox (0,0) rectangle {_point((picture.width, picture.height), unit)};",
         *commands,

@@ -105,8 +105,12 @@ def scenario(file: Path, output: str, model: str | None) -> None:
 @click.option("--to", "format", type=click.Choice(FORMATS), help="The format.  [default: by the ending of -o]")
 @click.option("-o", "--output", required=True, metavar="FILE", help="The file to write; - is standard output.")
 @click.option("--model", metavar="FILE:CLASS", help="For a program or a test: your own model or replica class.")
+@click.option("--property", metavar="FILE:FUNCTION", help="For a test: your violated property, if it is not in the "
+              "model's file.")  # fmt: skip
 @message_options
-def export(file: Path, format: str | None, output: str, model: str | None, **hints: str | None) -> None:
+def export(
+    file: Path, format: str | None, output: str, model: str | None, property: str | None, **hints: str | None
+) -> None:
     """Write a trace in the format of another tool.
 
     \b
@@ -115,9 +119,9 @@ def export(file: Path, format: str | None, output: str, model: str | None, **hin
     mermaid  .mmd   a sequence diagram
     dot      .dot   a graph, for Graphviz
     svg      .svg   as `precede trace draw`; also pdf, png and tikz (.tex)
-    python   .py    a program that replays the run; for replicas, a test
+    python   .py    a program that replays the run; for replicas or your own property, a test
     javascript .js  that test for a replica in JavaScript; also .cjs and .mjs
-    tla      .tla   a module that TLC follows, and beside it its configuration
+    tla      .tla   a module that TLC follows, and beside it all that TLC needs
     """
     _probe_output(output)
     trace = read_with_hints(file, hints)
@@ -126,6 +130,8 @@ def export(file: Path, format: str | None, output: str, model: str | None, **hin
     is_code = format in (None, "python", "javascript")
     if not is_code:
         reject_options("--to python or --to javascript: the other formats hold only the recorded run", "model")
+    if format != "python" or not isinstance(trace, Trace) or trace.is_of_replicas:
+        reject_options("--to python and a run of a model", "property")
     if format == "itf":
         reject_options("a format that draws messages: ITF holds only the states", *hints)
     if is_code and isinstance(trace, Trace) and trace.is_of_replicas:
@@ -135,15 +141,20 @@ def export(file: Path, format: str | None, output: str, model: str | None, **hin
     elif format in FIGURE_ENDINGS.values():
         _write_figure(trace, format, output)
     else:
-        _write_text_format(trace, format, output, model)
+        _write_text_format(trace, format, output, model, property)
 
 
-def _write_text_format(trace: Trace | TlaTrace, format: str, output: str, model: str | None) -> None:
+def _write_text_format(
+    trace: Trace | TlaTrace, format: str, output: str, model: str | None, property: str | None
+) -> None:
     from precede.checker.output import interchange
 
     name = "Trace" if output == STDOUT else Path(output).stem
     # The texts by file ending. Only TLA+ has a second one, the configuration.
-    (main_suffix, text), *others = interchange.export(trace, format, name, model).items()
+    files = interchange.export(trace, format, name, model, property)
+    (main_suffix, text), *others = files.items()
+    if reason := interchange.explain_lost_violation(trace, files, model, property):
+        click.echo(f"precede: this export does not check the violated property: {reason}", err=True)
     if output == STDOUT:
         click.echo(text, nl=False)
         return
@@ -152,6 +163,19 @@ def _write_text_format(trace: Trace | TlaTrace, format: str, output: str, model:
     write_text(Path(output), text)
     for suffix, other_text in others:
         write_text(Path(output).with_suffix(suffix), other_text)
+    if ".cfg" in files and isinstance(trace, Trace):
+        _write_specification(trace.model, Path(output).parent)
+
+
+def _write_specification(model: str, folder: Path) -> None:
+    """Write the modules that an exported run extends, so that TLC finds them. No file is overwritten."""
+    from precede.checker.output.interchange.tla import read_needed_modules
+
+    for name, text in read_needed_modules(model).items():
+        if not (file := folder / name).exists():
+            write_text(file, text)
+        elif not file.is_file() or file.read_bytes().splitlines() != text.encode().splitlines():
+            click.echo(f"precede: {file} differs from precede's module, and is kept; TLC will use it", err=True)
 
 
 def _write_bug_test(trace: Trace, language: str | None, output: str, model: str | None) -> None:

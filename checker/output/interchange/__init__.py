@@ -20,9 +20,9 @@ from precede.checker.tlc.traces.tla_trace import TlaTrace
 from .dot import to_dot
 from .itf import to_itf
 from .mermaid import to_mermaid
-from .python import to_python
+from .python import explain_missing_assertion, to_python
 from .shiviz import to_shiviz
-from .tla import to_tla
+from .tla import explain_missing_invariant, to_tla
 from .tla_traces import states_to_itf, to_message_trace
 
 __all__ = ["FORMATS", "export"]
@@ -40,10 +40,12 @@ FORMATS = {
 """The file suffix of each export format."""
 
 
-def export(trace: Trace | TlaTrace, format: str, name: str = "Trace", model: str | None = None) -> dict[str, str]:
+def export(
+    trace: Trace | TlaTrace, format: str, name: str = "Trace", model: str | None = None, property: str | None = None
+) -> dict[str, str]:
     """Return the exported files' contents by suffix: one file, or for TLA+ also a TLC configuration.
 
-    `name` is the TLA+ module's name, and `model` names the user's own model. Raises UsageError.
+    `name` is the TLA+ module's name, and `model` and `property` name the user's own. Raises UsageError.
     """
     if isinstance(trace, TlaTrace):
         if format in ("python", "javascript", "tla"):
@@ -61,6 +63,17 @@ def export(trace: Trace | TlaTrace, format: str, name: str = "Trace", model: str
     if format == "javascript":
         raise UsageError("--to javascript is for replicas; --to python writes a program that replays this run")
     if format == "python":
-        return {".py": to_python(trace, model)}
+        return {".py": to_python(trace, model, property)}
     exporters = {"itf": to_itf, "shiviz": to_shiviz, "mermaid": to_mermaid, "dot": to_dot, "svg": draw_diagram}
     return {FORMATS[format]: exporters[format](trace)}
+
+
+def explain_lost_violation(
+    trace: Trace | TlaTrace, files: dict[str, str], model: str | None, property: str | None
+) -> str | None:
+    """Return why the exported `files` will not show the violation when run; None if they will, or only draw."""
+    if isinstance(trace, TlaTrace) or trace.violation is None or trace.is_of_replicas:
+        return None
+    if ".tla" in files:
+        return explain_missing_invariant(trace, has_specification=".cfg" in files)
+    return explain_missing_assertion(trace, model, property) if ".py" in files else None

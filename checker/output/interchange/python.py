@@ -1,10 +1,14 @@
-"""Export a trace as a short Python script that replays the run and asserts that the violation still occurs.
+"""Export a trace as a short Python script that replays the run.
 
-The script uses precede's interpreter, `Run`, in which `run.undelivered() and not run.moves()` is a deadlock. If the
-trace ends in a loop, the script asserts nothing.
+For a built-in property, the script asserts that the violation still occurs. For a user's property it is a test, which
+asserts the property: it fails until the model is repaired.
+
+The script uses precede's interpreter, `Run`, in which `run.undelivered() and not run.moves()` is a deadlock.
 """
 
 from __future__ import annotations
+
+from pathlib import Path
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.property_records import DELIVERY, RECORDS
@@ -16,9 +20,9 @@ from precede.checker.papers.properties import CLAIMS
 from precede.checker.search.directed.scenario_export import reading_arguments, setting_arguments
 from precede.checker.support.errors import UsageError
 from precede.models.catalog import CATALOG
+from precede.models.references import split_file_reference
 from precede.models.wrapped import WRAPPERS
 
-# In the script, `wrong` collects the properties that have been violated so far.
 _TEMPLATE = '''"""{title}
 
 {steps}{violation}
@@ -32,7 +36,7 @@ from precede.checker.core.result import {events}
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.event_text import describe
 from precede.checker.core.semantics.monitor import Monitor
-from precede.checker.core.trace.values import encode, format_record
+{imports}
 {more}
 bounds = {bounds}
 model = load_model({model!r}, {readings!r}, {settings!r})
@@ -40,7 +44,10 @@ run = Run(ModelCalls(model, bounds), bounds{scenario})
 schedule = [
 {schedule}
 ]
+'''
 
+# `wrong` collects the properties that have been violated so far.
+_REPLAY = """
 monitor = Monitor(select_properties({monitored!r}, model.model, {model!r}))
 wrong = set(monitor.wrong_at_start(run))
 for number, event in enumerate(schedule, 1):
@@ -50,11 +57,49 @@ for number, event in enumerate(schedule, 1):
     print(number, describe(event, taken.message, taken.called), "| delivers", [m[:2] for m in taken.delivered])
 {stuck}for process, state in run.states.items():
     print("process", process, format_record(encode(state)))
+"""
+_REPLAY_IMPORT = "from precede.checker.core.trace.values import encode, format_record"
+
+_TEST = '''MAX_FURTHER_STEPS = 1000
+
+
+def list_events(run):
+    """Yield the recorded events, and then those that end the run: a repaired model may need other or more steps."""
+    yield from schedule
+    for _ in range(MAX_FURTHER_STEPS):
+        events = (*run.enabled_receives(), *run.forced_internals(), *run.enabled_joints())
+        if not events:
+            return
+        yield events[0]
+
+
+def test_property():
+    name = {property!r}
+    monitor = Monitor(select_properties([name], model.model, {model!r}))
+    assert not monitor.wrong_at_start(run), f"{{name}} is violated at the start"
+    for event in list_events(run):
+        before = dict(run.locals)
+        try:
+            taken = run.apply(event)
+        except ImpossibleStep as error:
+            print("skipped:", error)
+            continue
+        print(describe(event, taken.message, taken.called), "| delivers", [m[:2] for m in taken.delivered])
+        assert not monitor.wrong_after(run, before, taken), f"{{name}} is violated"
+    assert monitor.evaluated, f"{{name}} was never evaluated in this run"
+
+
+if __name__ == "__main__":
+    test_property()
 '''
+_TEST_IMPORT = "from precede.checker.core.semantics.system import ImpossibleStep"
 
 
-def to_python(trace: Trace, model: str | None = None) -> str:
-    """Return the script. Raises UsageError for a program's trace, or a user's model not named in `model`."""
+def to_python(trace: Trace, model: str | None = None, property: str | None = None) -> str:
+    """Return the script. `property` names the user's violated property, unless that is in the model's file.
+
+    Raises UsageError for a program's trace, or a user's model not named in `model`.
+    """
     if trace.program:
         raise UsageError("the trace is of a program: `precede trace replay FILE --program COMMAND` replays it")
     # A built-in model may be named with a layer around it, as in "name@wrapper".
@@ -69,11 +114,13 @@ def to_python(trace: Trace, model: str | None = None) -> str:
         about_violation = f". {_docstring_safe(violation.property)}: {_docstring_safe(violation.explanation)}"
     # The script imports these classes, and an import needs a name even if the run has no step.
     event_classes = {type(event).__name__ for event in trace.schedule} or {"SendEvent"}
+    tested = _find_user_property(trace, model, property)
     text = _TEMPLATE.format(
         title=_docstring_safe(trace.title or trace.model),
         steps=f"{len(trace.steps)} steps, found by {_docstring_safe(trace.source)}",
         violation=about_violation,
         events=", ".join(sorted(event_classes)),
+        imports=_TEST_IMPORT if tested else _REPLAY_IMPORT,
         more=_scenario_source(trace),
         bounds=_bounds_source(trace.bounds),
         model=model or trace.model,
@@ -81,18 +128,46 @@ def to_python(trace: Trace, model: str | None = None) -> str:
         settings=setting_arguments(trace),
         scenario=", scenario" if trace.scenario else "",
         schedule="\n".join(f"    {_event_source(event)}," for event in trace.schedule),
-        stuck=_deadlock_assertion(trace),
-        monitored=list(dict.fromkeys([*DELIVERY_STEP_PROPERTIES, *_monitored_properties(trace)])),
     )
+    if tested:
+        return text + _TEST.format(property=tested, model=model or trace.model)
+    monitored = list(dict.fromkeys([*DELIVERY_STEP_PROPERTIES, *_monitored_properties(trace)]))
+    text += _REPLAY.format(stuck=_deadlock_assertion(trace), monitored=monitored, model=model or trace.model)
     return text + _final_assertions(trace)
 
 
+def explain_missing_assertion(trace: Trace, model: str | None, property: str | None) -> str | None:
+    """Return why the script of `to_python` asserts nothing about the trace's violation; None if it does."""
+    if _find_user_property(trace, model, property) or _final_assertions(trace) or _deadlock_assertion(trace):
+        return None
+    if trace.loop is not None:
+        return "the violation is an infinite run"
+    if trace.failing_step:
+        return "the script ends before the step in which the model fails"
+    return "a trace must not decide which file is run, so name the property yourself: --property FILE.py:FUNCTION"
+
+
+def _find_user_property(trace: Trace, model: str | None, property: str | None) -> str | None:
+    """Return the property to test. The trace's own word counts only for the file that the user has named as `model`."""
+    if property is not None:
+        if trace.violation is None or trace.violation.property in (*RECORDS, *CLAIMS):
+            raise UsageError("--property: this run violates no property of your own")
+        if not split_file_reference(property):
+            raise UsageError(f"--property {property}: give it as path/to/file.py:function")
+        return property
+    violated = split_file_reference(trace.violation.property) if trace.violation else None
+    named, recorded = split_file_reference(model or ""), split_file_reference(trace.model)
+    if violated and named and Path(violated[0]) in (Path(named[0]), recorded and Path(recorded[0])):
+        return f"{named[0]}:{violated[1]}"
+    return None
+
+
 def _monitored_properties(trace: Trace) -> list[str]:
-    """Return the violated property if the script monitors it after each step. This excludes infinite runs, and a user's
-    property, since a trace must not cause a file to be executed."""
+    """Return the violated property if the script monitors it after each step. This excludes infinite runs, a user's
+    property, and a failure in the step after the last."""
     property = trace.violation.property if trace.violation else None
     built_in = {*RECORDS, *CLAIMS} - {DELIVERY.name}  # the script asserts that one itself
-    return [property] if trace.loop is None and property in built_in else []
+    return [property] if trace.loop is None and not trace.failing_step and property in built_in else []
 
 
 def _deadlock_assertion(trace: Trace) -> str:

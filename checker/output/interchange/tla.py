@@ -1,8 +1,8 @@
 """Export a trace as a TLA+ module.
 
 If the model has a specification, the module extends it with `TraceSpec`, whose only behaviour is the recorded run as
-far as the specification allows it, like the trace modules that TLC writes. For other models the module just defines the
-constant `Trace`, the sequence of states.
+far as the specification allows it, like the trace modules that TLC writes. Its configuration has the violated property.
+For other models the module just defines the constant `Trace`, the sequence of states.
 """
 
 from __future__ import annotations
@@ -12,21 +12,27 @@ from typing import Any
 
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.semantics import Run
-from precede.checker.core.tla_specs import SPEC_MODULES, require_expressible
+from precede.checker.core.tla_specs import COMMENT, SPEC_MODULES, read_module, require_expressible
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.replay import load_trace_model
 from precede.checker.core.trace.values import Value as Encoded
 from precede.checker.core.trace.values import printable, unwrap_list
 from precede.checker.support.errors import PrecedeError, UsageError
 from precede.checker.tlc.common.values import Function, Value, function, record
-from precede.checker.tlc.cross_check.configuration import require_specification
-from precede.checker.tlc.cross_check.trace_encoding import FlatRun, ValueWriter
-from precede.checker.tlc.cross_check.trace_validation import format_trace_configuration, generate_trace_module
+from precede.checker.tlc.cross_check.configuration import (
+    NO_DEADLOCK_CHECK,
+    format_configuration,
+    require_specification,
+    select_invariants,
+)
+from precede.checker.tlc.cross_check.trace_encoding import FlatRun, ValueWriter, format_substitutions
+from precede.checker.tlc.cross_check.trace_validation import generate_trace_module
 from .states import GlobalState, global_states
 
 PREFIX = "Trace"
 """The prefix of the names that the module defines."""
 MODULE_NAME = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,60}")
+_IMPORT = re.compile(r"\b(?:EXTENDS|INSTANCE)\s+(\w+(?:\s*,\s*\w+)*)")
 
 
 def to_tla(trace: Trace, module: str) -> tuple[str, str | None]:
@@ -53,7 +59,31 @@ def _trace_spec_module(trace: Trace, module: str) -> tuple[str, str]:
         run.take(event)
         states.append(flat.map_current_state())
     text = generate_trace_module(SPEC_MODULES[trace.model], states, flat.map_sends(), module, PREFIX)
-    return _add_header(trace, text), format_trace_configuration(calls, trace.bounds, PREFIX)
+    invariants = select_invariants(trace.model, [trace.violation.property] if trace.violation else [])
+    cfg = format_configuration(loaded.name, loaded.readings, trace.bounds, invariants, settings=loaded.settings)
+    cfg = cfg.replace("SPECIFICATION Spec", f"SPECIFICATION {PREFIX}Spec") + format_substitutions(loaded.name, PREFIX)
+    return _add_header(trace, text), cfg + NO_DEADLOCK_CHECK
+
+
+def explain_missing_invariant(trace: Trace, has_specification: bool) -> str | None:
+    """Return why TLC will not find the trace's violation in its export; None if it will."""
+    if not has_specification:
+        return "no specification in tla/ fits this run, so the module only lists its states"
+    if trace.loop is not None:
+        return "the violation is an infinite run, and the module ends after its last step"
+    if trace.violation and select_invariants(trace.model, [trace.violation.property]) == ("TypeOK",):
+        return "the specification does not define this property"
+    return None
+
+
+def read_needed_modules(model: str) -> dict[str, str]:
+    """Return a model's specification and the modules that it extends or instantiates, by the names of their files."""
+    modules = [SPEC_MODULES[model]]
+    for name in modules:  # the list grows
+        clauses = _IMPORT.findall(COMMENT.sub("", read_module(name)))
+        imported = dict.fromkeys(re.findall(r"\w+", " ".join(clauses)))
+        modules += [other for other in imported if other not in modules and read_module(other)]
+    return {f"{name}.tla": read_module(name) for name in modules}
 
 
 def _constant_module(trace: Trace, module: str) -> str:

@@ -119,10 +119,9 @@ def test_tlc_follows_the_module_to_its_end(name, tmp_path):
     trace = refutation_trace(name)
     write_trace(trace, tmp_path / "kept.json")
     assert run(["trace", "export", str(tmp_path / "kept.json"), "--to", "tla", "-o", str(tmp_path / "Kept.tla")]) == 0
-    write_specification(tmp_path, trace.model, "")
     command = build_tlc_command(find_java(), find_jar(), tmp_path, "Kept", 1, None, False)
     found = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=120)
-    assert found.returncode == 0, found.stdout[-2000:]
+    assert found.returncode == 12, found.stdout[-2000:]
     assert f"{len(trace.steps) + 1} distinct states found" in found.stdout
 
 
@@ -149,7 +148,7 @@ def test_tlc_sees_the_violation_in_the_module(name, invariant, tmp_path):
     module, configuration = to_tla(trace, "Kept")
     write_specification(tmp_path, trace.model, "")
     (tmp_path / "Kept.tla").write_text(module)
-    (tmp_path / "Kept.cfg").write_text(f"{configuration}INVARIANT {invariant}\n")
+    (tmp_path / "Kept.cfg").write_text(configuration)
     command = build_tlc_command(find_java(), find_jar(), tmp_path, "Kept", 1, None, False)
     found = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=120)
     assert f"Invariant {invariant} is violated" in found.stdout
