@@ -12,6 +12,7 @@ from contextlib import suppress
 
 from rich.text import Text
 
+from precede.checker.core.explanation.failure_text import failure_place_lines
 from precede.checker.core.explanation.reason_text import Explanation, explain_messages, explanation_lines
 from precede.checker.core.external import excerpt
 from precede.checker.core.properties import add_claim_statement
@@ -102,8 +103,8 @@ def _sentence_lines(trace: Trace) -> list[Text]:
 
 def _cause_lines(trace: Trace, explanations: Sequence[Explanation], verbose: bool) -> list[Text]:
     """Return what follows the diagram: the frames of an exception, and the explanations, each after an empty line."""
-    frames = format_frames(trace.failure.frames) if trace.failure else []
-    lines = [Text(line) for line in ("", "Where it fails, the innermost call last:", *frames)] if frames else []
+    frames = failure_place_lines(trace)
+    lines = [Text(line) for line in ("", *frames)] if frames else []
     return lines + fit_lines(explanation_lines(trace, explanations, verbose))
 
 

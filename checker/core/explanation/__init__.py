@@ -8,7 +8,8 @@
 - Why a message is stuck or too early: `reasons` and `reason_text`. `deciding_tests` selects the tests that decided,
   `causes` says why they came out so, and `condition_text` describes both.
 - The line that drops an undelivered message: `dropped_messages`, with a `variable_watch`.
-- Why a user's property is false: `false_property`, by the same means.
+- Why a user's property is false: `false_property`, by the same means. `state_table` compares the processes.
+- Where the model fails: `failure_text`.
 - The lines that gave these tests their values: `data_flow` records the `assignments` to the `parts` of values,
   `last_writers` those to a state, and `chain` follows them back.
 - The step that loses a dependency: `experiments` finds it, and `lost_dependency` describes it.

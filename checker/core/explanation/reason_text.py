@@ -26,6 +26,7 @@ from ..trace.explanation_data import MAX_REASONS, ChainLine, Condition, LostDepe
 from ..trace.lifetimes import find_stuck_messages, is_in_no_field
 from ..trace.values import CLASS, format_fields, holds_message, printable, shorten
 from .assignments import UNCHANGED
+from .state_table import Cells, StateTable, align_table, build_state_table
 
 MAX_FIELD_LENGTH = 400
 MAX_CHANGES = 3
@@ -65,6 +66,20 @@ class Explanation(NamedTuple):
     chain: tuple[ChainSection, ...] = ()
     is_dropped: bool = False
     """Whether the message was dropped after its last test. The `chain` then has only the line that dropped it."""
+    table: StateTable | None = None
+    """For a property of all states, the fields that matter. It precedes the `chain`."""
+
+
+class Row(NamedTuple):
+    """A line of the explanation number `group`, from 0. The source that it names ran in `step`.
+
+    A row of a table also has its `cells`.
+    """
+
+    text: str
+    step: int | None = None
+    cells: Cells = ()
+    group: int = 0
 
 
 def add_listing(trace: Trace) -> Trace:
@@ -104,41 +119,59 @@ def explain_messages(trace: Trace) -> list[Explanation]:
 
 
 def explanation_lines(trace: Trace, explanations: Sequence[Explanation], verbose: bool = False) -> list[str]:
-    """Return the explanations as lines of text, each after an empty line.
+    """Return the text of `explanation_rows`."""
+    return [row.text for row in explanation_rows(trace, explanations, verbose)]
+
+
+def explanation_rows(trace: Trace, explanations: Sequence[Explanation], verbose: bool = False) -> list[Row]:
+    """Return all that the terminal and the page say of the explanations, each after an empty row.
 
     Unless `verbose`, all but the first only have their tests, and a final state is listed only for want of tests.
     A line of the source is quoted once, and from then on named by its file and number.
     """
-    lines: list[str] = []
+    rows: list[Row] = []
     listed: set[int] = set()  # the processes whose final states have been shown
     quoted: set[SourceLine] = set()
-    for one in explanations:
-        lines += ["", one.sentence, *(f"  {row}" for row in one.values)]
-        lines += [f"  {file}:{line}: `{text}`" for file, line, text in one.lines]
-        lines += _condition_lines(one.conditions)
-        if one is not explanations[0] and not verbose:
-            for section in one.chain if one.is_dropped else ():
-                lines += _section_lines(trace, section, quoted, verbose)
-            continue
-        for section in one.chain:
-            lines += _section_lines(trace, section, quoted, verbose)
-        lines += one.remarks
-        if one.process not in listed and (verbose or not (one.conditions or one.is_dropped)):
-            who = trace.names.process(one.process)
-            for title, fields in (("buffer", one.buffer), ("final state", one.state)):
-                if fields:
-                    lines.append(f"  {title} of {who}:")
-                lines += [f"    {name} = {value}" for name, value in fields]
+    for group, one in enumerate(explanations):
+        is_whole = verbose or group == 0
+        own = _test_rows(one)
+        if one.table:
+            own += [Row(one.table.title), *(Row(text, cells=cells) for text, cells in align_table(one.table.rows))]
+        for section in one.chain if is_whole or one.is_dropped else ():
+            own += _section_rows(trace, section, quoted, verbose)
+        own += map(Row, one.remarks if is_whole else ())
+        if is_whole and one.process not in listed and (verbose or not (one.conditions or one.is_dropped)):
+            own += map(Row, _final_state_lines(trace, one))
             listed.add(one.process)
+        rows += [row._replace(group=group) for row in own]
     if trace.explanation_error:
-        lines += ["", f"The verdict stands, but its explanation failed: {trace.explanation_error}"]
-    return list(map(printable, lines))  # a trace may come from anywhere, and its text must not control the terminal
+        rows += [Row(""), Row(f"The verdict stands, but its explanation failed: {trace.explanation_error}")]
+    # A trace may come from anywhere, and its text must not control the terminal.
+    return [row._replace(text=printable(row.text), cells=tuple(map(printable, row.cells))) for row in rows]
+
+
+def _test_rows(explanation: Explanation) -> list[Row]:
+    lines = ["", explanation.sentence, *(f"  {row}" for row in explanation.values)]
+    lines += [f"  {file}:{line}: `{text}`" for file, line, text in explanation.lines]
+    return [Row(line, explanation.tested) for line in [*lines, *_condition_lines(explanation.conditions)]]
+
+
+def _final_state_lines(trace: Trace, explanation: Explanation) -> list[str]:
+    lines = []
+    for title, fields in (("buffer", explanation.buffer), ("final state", explanation.state)):
+        if fields:
+            lines.append(f"  {title} of {trace.names.process(explanation.process)}:")
+        lines += [f"    {name} = {value}" for name, value in fields]
+    return lines
 
 
 def _explain_property(trace: Trace, reason: Reason) -> Explanation:
     when = f"after step {reason.step}" if reason.step else "at the start"
     sentence = f"Why {reason.method} is {'true' if trace.example else 'false'} {when}:"
     found = Explanation(reason.message, reason.process, sentence, reason.conditions, (*_list_caveats(trace, reason),))
+    if table := build_state_table(trace, reason):
+        writers = (ChainSection("These lines wrote them:", table.writers),) if table.writers else ()
+        return found._replace(tested=reason.step, table=table, chain=writers)
     return found._replace(tested=reason.step, chain=_list_sections(trace, reason))
 
 
@@ -201,32 +234,34 @@ def _identify_section(line: ChainLine) -> tuple[str, int, int]:
     return (line.role, line.step, line.process) if line.role == "computation" else (line.role, 0, 0)
 
 
-def _section_lines(trace: Trace, section: ChainSection, quoted: set[SourceLine], verbose: bool) -> list[str]:
+def _section_rows(trace: Trace, section: ChainSection, quoted: set[SourceLine], verbose: bool) -> list[Row]:
     """Return the title and the lines of a section. `quoted` has the lines of the source that the reader has seen."""
     initial = [] if verbose else list(filter(_is_initial_writer, section.lines))
     written = [line for line in section.lines if line not in initial]
     shown = written if verbose else written[:MAX_SECTION_LINES]
-    lines = [section.title]
-    for line in shown:
-        source = _quote_once(SourceLine(line.file, line.line, line.text), quoted)
-        if line.parts:
-            unchanged = ", without a change" if line.value.endswith(UNCHANGED) else ""
-            lines.append(f"  {', '.join(line.parts)}, last written {_name_time(line)}{unchanged}:")
-            lines += _writer_lines(source, line.callers, quoted)
-        elif line.role:
-            lines.append(f"  {source} {line.value}".rstrip())
-        elif line.value.startswith(("changed ", "set ")):  # other lines of the step may have had a share in that
-            who = trace.names.process(line.process)
-            lines += [f"  in step {line.step}, {who} {line.value}, last written here:", f"    {source}"]
-        else:
-            when = f"step {line.step}" if line.step else "start"
-            when = "end" if line.is_final else when
-            lines.append(f"  {when} at {trace.names.place(line.process)}, {source} {line.value}".rstrip())
+    rows = [Row(section.title)]
+    rows += [Row(text, line.step) for line in shown for text in _describe_chain_line(trace, line, quoted)]
     if len(shown) < len(written):
-        lines.append(f"  and {len(written) - len(shown)} more, which --verbose lists")
+        rows.append(Row(f"  and {len(written) - len(shown)} more, which --verbose lists"))
     if initial:
-        lines.append(f"  {_join_parts(initial)}, not written since the start")
-    return lines
+        rows.append(Row(f"  {_join_parts(initial)}, not written since the start"))
+    return rows
+
+
+def _describe_chain_line(trace: Trace, line: ChainLine, quoted: set[SourceLine]) -> list[str]:
+    source = _quote_once(SourceLine(line.file, line.line, line.text), quoted)
+    if line.parts:
+        unchanged = ", without a change" if line.value.endswith(UNCHANGED) else ""
+        written = f"  {', '.join(line.parts)}, last written {_name_time(line)}{unchanged}:"
+        return [written, *_writer_lines(source, line.callers, quoted)]
+    if line.role:
+        return [f"  {source} {line.value}".rstrip()]
+    if line.value.startswith(("changed ", "set ")):  # other lines of the step may have had a share in that
+        who = trace.names.process(line.process)
+        return [f"  in step {line.step}, {who} {line.value}, last written here:", f"    {source}"]
+    when = f"step {line.step}" if line.step else "start"
+    when = "end" if line.is_final else when
+    return [f"  {when} at {trace.names.place(line.process)}, {source} {line.value}".rstrip()]
 
 
 def _is_initial_writer(line: ChainLine) -> bool:

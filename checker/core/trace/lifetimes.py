@@ -105,7 +105,7 @@ def _find_waits(trace: Trace, ends: dict[int, int]) -> tuple[dict[int, int], dic
 
 
 def hold_intervals(trace: Trace) -> tuple[HoldInterval, ...]:
-    """Return all intervals in which a message is held, by process and time."""
+    """Return all intervals in which a message is held, by process and time. One ends where the model drops it."""
     intervals: list[HoldInterval] = []
     since: dict[Delivery, int] = {}
     for i, step in enumerate(trace.steps):
@@ -113,8 +113,15 @@ def hold_intervals(trace: Trace) -> tuple[HoldInterval, ...]:
             intervals.append(HoldInterval(message, process, since.pop((message, process)), i))
         for held in step.held:
             since.setdefault(held, i)
-    intervals += [HoldInterval(message, process, i, None) for (message, process), i in since.items()]
+    drops = find_drops(trace)
+    for copy, i in since.items():
+        intervals.append(HoldInterval(*copy, i, drops[copy] - 1 if drops.get(copy, 0) > i else None))
     return tuple(sorted(intervals, key=lambda hold: (hold.process, hold.since, hold.message)))
+
+
+def find_drops(trace: Trace) -> dict[Delivery, int]:
+    """Return the step, from 1, in which a process drops an undelivered message, as far as the explanation says."""
+    return {(reason.message, reason.process): reason.drop[0].step for reason in trace.reasons if reason.drop}
 
 
 def sender_waits(trace: Trace) -> tuple[HoldInterval, ...]:

@@ -45,8 +45,9 @@ def render_audit_page(audited: AuditOutcome) -> str:
     script = bundle_script("audit.js") if runs else ""
     style = "".join(map(read_asset, (*STYLES, "audit.css")))
     policy, headline = build_policy(script, style, "img-src data: blob:"), escape_html(report.format_headline(audited))
+    landmark = "section" if runs else "main"  # the viewer brings a `main` of its own, and a page has only one
     return render_html(f"precede audit: {verdict}", policy, style, [
-        f'<div class="audit"><section class="card audit-{verdict}"><h1>{headline}</h1>',
+        f'<{landmark} class="audit" aria-label="Report"><section class="card audit-{verdict}"><h1>{headline}</h1>',
         _render_paragraphs(f"incomplete: {reason}" for reason in report.list_further_reasons(audited)[:MAX_LISTED]),
         _render_paragraphs(format_readings(audited.readings)),
         _render_picture(audited),
@@ -56,7 +57,7 @@ def render_audit_page(audited: AuditOutcome) -> str:
         _render_paragraphs(report.format_read_stats(audited, MAX_LISTED)),
         "</section>",
         *details,
-        '</div><div id="run" tabindex="-1"></div>',
+        f'</{landmark}><div id="run" tabindex="-1"></div>',
         "<noscript>Stepping through a violation needs JavaScript.</noscript>" if runs else "",
         f'<script type="application/json" id="data">{embed_json(documents)}</script><script>{script}</script>',
     ])  # fmt: skip

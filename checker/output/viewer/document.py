@@ -8,7 +8,7 @@ Other fields refer to entries by index. Steps and packets are numbered from 1, a
     initial                each process's initial state
     atStart, steps         a `StateFields` for the initial state, and a `StepFields` for each step
     properties             the name and meaning of each property, in the order of "truths"
-    violation, loop        what is violated, why, and where to mark it; the number of steps before a cycle
+    violation, loop        what is violated, why (see `reason`), and where to mark it; the steps before a cycle
     packetItems            the facts in each packet, by its number; the fields call a fact an item
     removals               the entries that each step removes, by its number (see `removals`)
     notation               "ks" or "jang" if entries are known to name messages, or null
@@ -26,7 +26,7 @@ from dataclasses import replace
 from typing import Any, NamedTuple, TypedDict
 
 from precede.checker.core.departures import is_literal
-from precede.checker.core.explanation.reason_text import Explanation, add_listing, explain_messages, explanation_lines
+from precede.checker.core.explanation.reason_text import add_listing, explain_messages, explanation_lines
 from precede.checker.core.properties import default_properties
 from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY, find_culprit
 from precede.checker.core.property_records.record import Culprit
@@ -34,8 +34,7 @@ from precede.checker.core.result import ReceiveEvent
 from precede.checker.core.semantics.event_text import format_message_id, format_message_or_signal
 from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES
 from precede.checker.core.trace.data import BEYOND_SOURCE, Example, Trace
-from precede.checker.core.trace.explanation_data import NO_MESSAGE
-from precede.checker.core.trace.failure import Failure
+from precede.checker.core.trace.lifetimes import find_drops
 from precede.checker.core.trace.signals import usual_kind
 from precede.checker.core.trace.text import display_title, heading_lines
 from precede.checker.render.marks import describe_violation_mark
@@ -44,8 +43,10 @@ from precede.checker.render.style import violation_position
 from .descriptions import apply_names, describe_property, find_notation, non_default_readings
 from .entries import Pool, encode_violation
 from .html_builder import embed_json
+from .marked_values import encode_reads, encode_wrong_parts
 from .model_source import build_model_pane, is_costly_to_list, list_calls
 from .neighbourhood import build_neighbourhood
+from .reason import encode_reason
 from .removals import explain_removals
 from .replay import ModelSource, Replay, ReplayFailure, replay_trace
 from .required_facts import ExplainedFact, causal_order_by_step
@@ -136,16 +137,22 @@ def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> 
     """Return the fields that do not depend on replaying the trace."""
     violation = None
     explanations = explain_messages(trace) if trace.violation else []
+    pane = build_model_pane(trace, trace.listing, explanations) if with_source and trace.listing else None
     if trace.violation is not None:
+        marks = pane["marks"] if pane else []
+        why, whole = (encode_reason(trace, explanations, marks, verbose) for verbose in (False, True))
         ring = _violation_marker(trace)  # the event around which the viewer draws a ring
         violation = encode_violation(trace.property_label, trace.violation) | {
             "ring": ring and list(ring),
             "step": ring.step if ring else trace.violated_after,
             "reasons": [],  # for Minimality; they need a replay
-            "why": list(map(_encode_explanation, explanations)),
-            "loss": _encode_loss(trace),
+            "why": why,
+            "whole": [] if whole == why else whole,
+            "explained": [[format_message_id(one.message), one.process] for one in explanations],
+            "read": encode_reads(trace, explanations),
+            "wrong": encode_wrong_parts(trace),
+            "drops": {f"{format_message_id(message)} {at}": step for (message, at), step in find_drops(trace).items()},
             "failure": _encode_failure(trace),
-            "error": trace.failure and _encode_error(trace.failure),
         }
         violation["explanation"] = drop_long_arguments(trace, str(violation["explanation"]))
     states = [*trace.initial, *(new.state for step in trace.steps for new in step.states)]
@@ -174,7 +181,7 @@ def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> 
         "hasStates": any(state is not None for state in states),
         "initial": [pool.intern(state) for state in trace.initial],
         "values": pool.values,
-        "pane": build_model_pane(trace, trace.listing, explanations) if with_source and trace.listing else None,
+        "pane": pane,
     }
 
 
@@ -215,22 +222,6 @@ def _encode_property(name: str, trace: Trace) -> dict[str, Any]:
     }
 
 
-def _encode_explanation(explanation: Explanation) -> dict[str, Any]:
-    conditions = [condition._asdict() for condition in explanation.conditions]
-    chain = [{"title": part.title, "lines": [line._asdict() for line in part.lines]} for part in explanation.chain]
-    message = None if explanation.message == NO_MESSAGE else format_message_id(explanation.message)
-    return explanation._asdict() | {"message": message, "conditions": conditions, "chain": chain}
-
-
-def _encode_loss(trace: Trace) -> dict[str, Any] | None:
-    """Return what the experiments showed. `changes` are those of the state by which a dependency was lost."""
-    loss = trace.lost_dependency
-    if loss is None or not loss.observation or loss.kind == "ignored":
-        return None
-    changes = loss.values if loss.kind in ("forgotten", "unprotected") else ()
-    return {"step": loss.step, "process": loss.process, "observation": loss.observation, "changes": changes}
-
-
 def _encode_failure(trace: Trace) -> dict[str, Any] | None:
     """Describe the step in which the model or the program fails. `isNext`: it follows the last recorded step."""
     if not (trace.failing_next_step or trace.ends_in_program_failure):
@@ -240,11 +231,6 @@ def _encode_failure(trace: Trace) -> dict[str, Any] | None:
     sender = step.event.sender if step and isinstance(step.event, ReceiveEvent) else None
     where = {"message": message and format_message_id(message), "process": process, "sender": sender}
     return where | {"text": describe_violation_mark(trace), "isNext": step is not None, "label": step and step.label}
-
-
-def _encode_error(failure: Failure) -> dict[str, Any]:
-    frames = [frame._asdict() for frame in failure.frames]
-    return {"exception": failure.exception, "frames": frames, "isStopped": failure.stopped_after is not None}
 
 
 def _recorded_fields(trace: Trace, pool: Pool) -> Document:

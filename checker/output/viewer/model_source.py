@@ -23,7 +23,7 @@ from .source_pane import PaneLine, PaneMark, PaneSection, encode_pane
 MAX_LISTED_BYTES = 4000
 """The total size of a run's new states, as JSON, up to which it is listed. A heuristic: a byte takes about 0.3 ms."""
 FAILURE_GROUP = -1
-"""The group of the mark of the line that fails, which belongs to no explanation."""
+"""The group of the marks of an error's frames, which belong to no explanation."""
 
 
 def is_costly_to_list(trace: Trace) -> bool:
@@ -54,8 +54,9 @@ def build_model_pane(trace: Trace, listing: Listing, explanations: Sequence[Expl
     listing, marks = _fold_listing(trace, listing, marks)
     sections = [_build_section(trace, call, packets) for call in listing.calls]
     if failure := _build_failure_section(trace, listing):
-        last = failure.moments[-1]
-        marks.insert(0, PaneMark(FAILURE_GROUP, failure.step, len(sections), last.file, last.line, moment=last.depth))
+        for frame in failure.moments:  # the pane opens at the first mark, which is then the innermost frame
+            place = failure.step, len(sections), frame.file, frame.line
+            marks.insert(0, PaneMark(FAILURE_GROUP, *place, moment=frame.depth))
         sections.append(failure)
     assignments = [
         [section, call.process, assigned.packet, assigned.part, assigned.file, assigned.line, assigned.moment]

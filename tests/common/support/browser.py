@@ -135,3 +135,13 @@ def overflows(browser, selector):
     return browser.execute_script(
         "const e = document.querySelector(arguments[0]); return e.scrollWidth > e.clientWidth", selector
     )
+
+
+def list_out_of_sight(browser, *selectors):
+    """Return the selectors that match nothing, or an element of which the top or the bottom cannot be seen."""
+    script = """const isSeen = (element) => {
+        const { left, width, top, bottom } = element.getBoundingClientRect();
+        return [top + 2, bottom - 2].every((y) => element.contains(document.elementFromPoint(left + width / 2, y))); };
+    return arguments[0].filter((one) => !document.querySelector(one)
+        || ![...document.querySelectorAll(one)].every(isSeen));"""
+    return browser.execute_script(script, selectors)

@@ -2,8 +2,11 @@
 
 import json
 
+import pytest
+
 from precede.checker.cli import run
 from tests.common.fixtures.audit_logs import TRIANGLE, write_log
+from tests.common.support.accessibility import find_barriers
 from tests.common.support.browser import console_messages, find, overflows, phone_screen, text
 
 
@@ -28,3 +31,12 @@ def test_each_violation_has_its_run_and_markup_stays_text(browser, tmp_path):
     for theme in ("light", "dark"):
         browser.execute_script("document.documentElement.dataset.theme = arguments[0]", theme)
         assert ("invert" in picture.value_of_css_property("filter")) == (theme == "dark")
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("lines", [1, None], ids=["without a run", "with a run"])
+def test_the_report_has_one_main_landmark(browser, tmp_path, lines):
+    log = write_log(tmp_path, "".join(TRIANGLE.splitlines(keepends=True)[:lines]))
+    run(["audit", str(log), "--html", str(tmp_path / "page.html")])
+    browser.get((tmp_path / "page.html").as_uri())
+    assert len(find(browser, "main")) == 1 and find_barriers(browser) == []

@@ -115,3 +115,14 @@ def test_from_disk_an_exercise_is_a_file_beside_its_lesson_with_the_command_that
     monkeypatch.chdir(url2pathname(urlparse(course).path))
     _, *arguments, last = texts(browser, ".lesson-card p:has([download]) + ul li:first-child")[1].split()
     assert last == "--open" and run(arguments) == 11
+
+
+@pytest.mark.external
+def test_no_lesson_says_that_an_empty_initial_entry_leaves_the_log(browser, course):
+    browser.get(f"{course}/index.html")
+    browser.get([link.get_attribute("href") for link in find(browser, "article a")][6])
+    said = []
+    for _ in range(read_course()[0][6].ask_after):
+        click(browser, "[aria-label^='next step']")
+        said += texts(browser, ".removals li")
+    assert said and not any("nothing of" in sentence for sentence in said)

@@ -16,7 +16,17 @@ from precede.checker.output.viewer.html_builder import bundle_script, embed_json
 from precede.checker.papers.counterexample_files import FOLDER
 from precede.checker.render import chart_of
 from tests.common.fixtures.schedules import random_trace
-from tests.common.support.browser import click, click_button, emulate_screen, find, phone_screen, press, text, texts
+from tests.common.support.browser import (
+    click,
+    click_button,
+    emulate_screen,
+    find,
+    list_out_of_sight,
+    phone_screen,
+    press,
+    text,
+    texts,
+)
 
 pytestmark = pytest.mark.external
 ROOT = Path(__file__).parents[3]
@@ -42,16 +52,6 @@ def sa(tmp_path_factory):
     file = tmp_path_factory.mktemp("sa") / "overwriting.py"
     file.write_text((ROOT / "models/one_page/sa.py").read_text().replace("max(M_m[x, y], M[x, y])", "M_m[x, y]"))
     return build_document(check(str(file), sends=3).trace, model=str(file), ahead=0)
-
-
-def list_out_of_sight(browser, *selectors):
-    """Return the selectors that match nothing, or an element of which the top or the bottom cannot be seen."""
-    script = """const isSeen = (element) => {
-        const { left, width, top, bottom } = element.getBoundingClientRect();
-        return [top + 2, bottom - 2].every((y) => element.contains(document.elementFromPoint(left + width / 2, y))); };
-    return arguments[0].filter((one) => !document.querySelector(one)
-        || ![...document.querySelectorAll(one)].every(isSeen));"""
-    return browser.execute_script(script, selectors)
 
 
 @pytest.mark.parametrize("name", ["KS-3a", "J-1b", "GK-3a", "SA-9b"])
@@ -83,7 +83,7 @@ def test_a_run_beyond_the_bound_says_so_and_shows_the_dropped_entry(opened):
     model = f"{MAILROOM}:SmallTray"
     browser = opened(build_document(check(model, sends=2, strict=True).trace, model=model, ahead=0))
     assert "lies outside the bound" in text(browser, "body") and texts(browser, ".state .gone") == ["1.2"]
-    assert "mailroom.py:68" in text(browser, ".story-card") and "mailroom.py:4" not in text(browser, ".story-card")
+    assert "mailroom.py:68" in text(browser, ".deciding") and "mailroom.py:4" not in text(browser, ".deciding")
     assert texts(browser, ".state .new") == ["1"] and not find(browser, ".state .tested-part")
 
 
@@ -98,7 +98,7 @@ def test_a_run_beyond_the_bound_says_so_and_shows_the_dropped_entry(opened):
 def test_the_first_screen_has_the_cause_in_a_model_with_objects(opened, name, options, said):
     model = f"{MAILROOM}:{name}"
     browser = opened(build_document(check(model, **options).trace, model=model, ahead=0))
-    assert said in text(browser, ".story-card") and len(find(browser, ".state")) == options.get("processes", 3)
+    assert said in text(browser, ".why") and len(find(browser, ".state")) == options.get("processes", 3)
     assert list_out_of_sight(browser, ".verdict", ".deciding:first-of-type", ".state") == []
 
 
@@ -138,28 +138,27 @@ def test_the_key_explains_a_mark_that_only_a_header_has(opened):
     assert not find(browser, ".state .differs") and "differs under the default reading" in text(browser, ".signs")
 
 
-def test_a_dict_is_a_grid_and_the_lost_cell_comes_first(opened, sa):
+def test_a_dict_is_a_grid_and_the_lost_cell_is_marked(opened, sa):
     browser = opened(sa)
     assert len(find(browser, ".state .matrix tbody td")) == 27
-    assert text(browser, ".story-card p").endswith("M[(1,3)]: 1 -> 0") and "M[x, y] = M_m[x, y]" in text(
-        browser, ".loss"
-    )
+    assert "M[(1,3)]: 1 -> 0" in text(browser, ".why") and "M[x, y] = M_m[x, y]" in text(browser, ".why")
     assert list_out_of_sight(browser, ".sent-card .matrix", ".state .offends", ".deciding") == []
-    assert "went wrong in step 3. This is its value after step 4." in text(browser, ".states-card")
+    assert "raised the marked part, and step 3 took that back." in text(browser, ".states-card")
 
 
 def test_a_users_property_shows_the_line_that_wrote_what_it_read(opened):
     model = str(ROOT / "tests/cases/beyond/tcb_b.py")
     trace = check(model, sends=2, property=f"{model}:stable_everywhere").trace
     browser = opened(build_document(trace, model=model, ahead=0))
-    assert "Vertex" not in text(browser, ".verdict") and "before.phase = Phase.STABLE" in text(browser, ".story-card")
+    assert "Vertex" not in text(browser, ".verdict") and "before.phase = Phase.STABLE" in text(browser, ".why")
 
 
 def test_a_stopped_call_shows_its_loop(opened, tmp_path):
     model, file = str(CASES / "e4_while_buffer.py"), str(tmp_path / "run.json")
     run(["check", model, "--sends", "2", "--answer-limit", "0.2", "--trace", file])
-    (marked,) = texts(opened(build_document(read_trace(file), model=model)), ".failing")
-    assert marked.startswith("while state.buffer:")
+    browser = opened(build_document(read_trace(file), model=model))
+    assert "It was stopped within:" in text(browser, ".why")
+    assert texts(browser, ".why code")[-1].startswith("while state.buffer:")
 
 
 def test_stepping_through_the_source_keeps_the_acting_state_in_sight(opened, browser, sa):

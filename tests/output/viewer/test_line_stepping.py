@@ -207,7 +207,7 @@ def test_the_page_of_an_exception_opens_at_its_line_in_the_failing_step(opened, 
     browser = opened(build_document(trace, model=model if is_replayed else None, ahead=20))
     assert position(browser) == (14, 37) and text(browser, ".counter") == "step 14 of 14"
     assert "IndexError: pop from an empty deque" in text(browser, ".line[aria-current] .error")
-    assert variables(browser)["packets"] == "[]" and "packets = []" in texts(browser, ".traceback .operands")
+    assert variables(browser)["packets"] == "[]" and "packets = []" in texts(browser, ".why .rows-of-reason > div")
     click(browser, ".state[aria-label='process 1'] [data-part='acks']")
     assert position(browser) == (13, 32)
     click_button(browser, "Back to step 14")

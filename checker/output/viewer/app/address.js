@@ -4,6 +4,7 @@
 //   selected  a packet or an event (see stepOf)        zoom    a factor, or "fit"
 //   beside    whether a second algorithm's run is shown too; null leaves that to the document
 //   place     what the source pane shows (source.js); the address keeps its section and moment
+//   showsAll  whether a long run is drawn in full, and not only its causal chain (focus.js)
 //   isWhole   whether the diagram shrinks to fit the page, which it does until the reader zooms
 
 import { isBranch, lastStepOf } from "./run.js";
@@ -26,6 +27,7 @@ export function read(runs, opensAtEnd) {
     branch,
     step: step ?? (isWhole ? steps : 0),
     isWhole: isWhole && !found.has("zoom"),
+    showsAll: found.get("all") === "1",
     selected: found.get("select"),
     beside: found.has("beside") ? found.get("beside") === "1" : null,
     zoom: found.get("zoom") === "fit" ? "fit" : Math.min(8, Math.max(0.005, Number(found.get("zoom")) || 1)),
@@ -43,6 +45,7 @@ export function write(view, runs, more = {}) {
   if (view.selected) found.set("select", view.selected);
   if (view.branch.length) found.set("branch", view.branch.join("."));
   if (view.beside !== null) found.set("beside", Number(view.beside));
+  if (view.showsAll) found.set("all", 1);
   if (view.zoom === "fit") found.set("zoom", "fit");
   else if (Math.abs(view.zoom - 1) > 0.001) found.set("zoom", Number(view.zoom.toFixed(4)));
   if (view.hidden.size) found.set("hide", [...view.hidden].sort((a, b) => a - b).join(","));

@@ -5,6 +5,7 @@ import { originNote, selectable } from "./assignments.js";
 import { Causality, eventOf } from "./causality.js";
 import { Diagram } from "./diagram.js";
 import { html, replace } from "./dom.js";
+import { canFocus, focusOnChain } from "./focus.js";
 import { build, findFirstChoice } from "./frame.js";
 import { listenToKeys } from "./keys.js";
 import { Layout, fittingColumn, openingColumn, usualColumn } from "./layout.js";
@@ -19,7 +20,7 @@ import { picture, savePng, saveSvg } from "./saving.js";
 import { moveByLine, showSource, sourceCard } from "./source.js";
 import { statementPanel } from "./statements.js";
 import { hasMark, selectionPanel, statePanel } from "./states.js";
-import { causePanel, explanationPanel, hasExplanation } from "./violation.js";
+import { hasReason, leadsWithReason, reasonPanel, storyPanel } from "./violation.js";
 import { waitPanel } from "./waits.js";
 import { fill, link, makeScrollersFocusable } from "./widgets.js";
 
@@ -96,8 +97,11 @@ function update(next) {
   const before = view;
   view = next;
   const source = sources[view.trace];
-  const isNew = run?.source !== source || String(view.branch) !== String(before.branch) || view.beside !== before.beside;
+  const isNew = run?.source !== source || String(view.branch) !== String(before.branch) || view.beside !== before.beside || view.showsAll !== before.showsAll;
+  const isOther = run?.source !== source;
   if (isNew) showRun(source);
+  if (isOther) parts.arrange(leadsWithReason(run) && !extension.panels ? "staged" : "usual");
+  if (view.place?.line) makeRoomForSource();
   view.step = Math.max(0, Math.min(limit(), view.step));
   if (!(stepOf(run, view.selected) <= view.step)) view.selected = null;
   if (view.theme) document.documentElement.dataset.theme = view.theme;
@@ -120,11 +124,14 @@ function showRun(source) {
   run.reference = !other && run.violation && source.beside?.comparable && !view.branch.length ? new Run(source.beside.run) : null;
   run.firstDifference = other && source.beside.differences[0]?.[0];
   for (const one of [other, run].filter(Boolean)) extension.onRun?.(one);
+  if (offersFocus() && !view.showsAll) focusOnChain(run);
+  run.isCompact = Boolean(run.focus) || leadsWithReason(run);
   useNotationOf(run);
   document.title = run.called;
+  document.body.classList.toggle("built-in", Boolean(run.isBuiltIn));
   document.body.classList.toggle("two", Boolean(other));
   parts.toSource.hidden = !run.pane?.files.length;
-  parts.toExplanation.hidden = !hasExplanation(run);
+  parts.toExplanation.hidden = !hasReason(run);
   run.partOf = (owner, value) => selectable(run, view, goTo, owner, value);
   parts.counter.style.setProperty("min-width", `${7 + 2 * String(run.steps.length).length}ch`);
   parts.slider.max = lastStep();
@@ -141,8 +148,8 @@ function buildPanels() {
     heading: heading(run, !extension.panels),
     banner: banner(),
     narration: narration(run, view, Boolean(extension.panels)),
-    story: causePanel(run, view, goTo),
-    explanation: explanationPanel(run, view, goTo),
+    story: storyPanel(run, view, goTo),
+    reason: reasonPanel(run, view, goTo),
     removals: !hasFailed && removalPanel(run, view.step, goTo, hasMark(states, "gone")),
     difference: differencePanel(run, other, settled, goTo),
     waits: !hasFailed && waitPanel(run, view, goTo),
@@ -166,20 +173,32 @@ function showPanels() {
   if (wasOnPart) document.querySelector(".part[aria-current]")?.focus({ preventScroll: true });
 }
 
+// The source opens beside the diagram. The arrangement then stays, so that the page does not jump with each step.
+function makeRoomForSource() {
+  if (!run.tla) parts.arrange("staged");
+}
+
 function goToSource() {
+  makeRoomForSource();
   sourceCard.scrollIntoView();
   sourceCard.querySelector(".code").focus({ preventScroll: true });
 }
 
 function goToExplanation() {
-  if (parts.panels.explanation.hidden) goTo({ step: Infinity });
-  parts.panels.explanation.scrollIntoView();
-  parts.panels.explanation.querySelector("button")?.focus({ preventScroll: true });
+  if (parts.panels.reason.hidden) goTo({ step: Infinity });
+  parts.panels.reason.scrollIntoView({ block: "nearest" });
+  parts.panels.reason.querySelector("button")?.focus({ preventScroll: true });
+}
+
+// A lesson is about all of its run.
+function offersFocus() {
+  return !extension.panels && canFocus(run);
 }
 
 function banner() {
-  if (view.branch.length) return [`Your own run: it leaves the recorded one ${view.branch[0] ? `after step ${view.branch[0]}` : "at the start"}. `, link("Back to the recorded run", leaveBranch)];
-  return run.beside && link(other ? `Show ${run.beside.names[0]} alone` : `Compare with ${run.beside.names[1]}, side by side`, () => goTo({ beside: !other }));
+  const focus = offersFocus() && link(view.showsAll ? "Show only what matters" : "Show everything", () => goTo({ showsAll: !view.showsAll }), "show-all");
+  if (view.branch.length) return [`Your own run: it leaves the recorded one ${view.branch[0] ? `after step ${view.branch[0]}` : "at the start"}. `, link("Back to the recorded run", leaveBranch), focus];
+  return [run.beside && link(other ? `Show ${run.beside.names[0]} alone` : `Compare with ${run.beside.names[1]}, side by side`, () => goTo({ beside: !other })), focus];
 }
 
 function leaveBranch() {
@@ -242,7 +261,7 @@ function bringIntoView() {
   if (y < parts.scroll.scrollTop + 30 || y > parts.scroll.scrollTop + parts.scroll.clientHeight - 30) parts.scroll.scrollTop = y - parts.scroll.clientHeight / 2;
   parts.list.scrollTop = parts.list.querySelector("[aria-current]").offsetTop - parts.list.clientHeight / 2;
   const { states } = parts.panels;
-  states.style.setProperty("--header", `${parts.header.offsetHeight}px`);
+  document.body.style.setProperty("--header", `${parts.header.offsetHeight}px`);
   const card = states.querySelector(".acted");
   if (card && !run.tla) states.scrollTop = Math.min(card.offsetTop, card.offsetTop + card.offsetHeight + 8 - states.clientHeight);
 }

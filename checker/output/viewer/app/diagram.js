@@ -19,7 +19,7 @@ export class Diagram {
   constructor(run, layout, causality, on) {
     Object.assign(this, { run, layout, causality, on });
     this.tight = layout.column < NARROWEST;
-    this.names = layout.column < NARROWEST_NAMED ? null : placeNames(run, layout);
+    this.names = layout.column < NARROWEST_NAMED && !run.focus ? null : placeNames(run, layout);
     this.packets = new Map();
     this.events = new Map();
     this.bars = [];
@@ -171,7 +171,7 @@ export class Diagram {
     const label = aboutPacket(run, packet, packet.sent);
     const element = svg("g",
       {
-        class: classes("packet", `role-${packet.role}`, isLeft(packet) && "left", packet.inferred && "inferred"), role: "img", tabindex: "-1", "aria-label": label,
+        class: classes("packet", `role-${packet.role}`, isLeft(packet) && "left", packet.inferred && "inferred", run.focus?.packets.has(packet.number) === false && "aside"), role: "img", tabindex: "-1", "aria-label": label,
         onclick: () => this.on.select(`p${packet.number}`), onpointerenter: () => this.on.look(`p${packet.number}`), onpointerleave: () => this.on.look(null),
       },
       svg("title", {}, label), svg("path", { d, class: "hit" }), svg("path", { d, class: "halo" }), svg("path", { d, class: `shaft ink-${packet.ink}` }),
@@ -201,7 +201,7 @@ export class Diagram {
       const label = `step ${happening.step}: ${plain(aboutStep(run, step))}`;
       const element = svg("g",
         {
-          class: "event", role: "img", tabindex: "-1", "aria-label": label, onclick: () => this.on.select(`e${happening.step}.${happening.process}`),
+          class: classes("event", run.focus?.steps.has(happening.step) === false && "aside"), role: "img", tabindex: "-1", "aria-label": label, onclick: () => this.on.select(`e${happening.step}.${happening.process}`),
           onpointerenter: () => this.on.look(`e${happening.step}.${happening.process}`), onpointerleave: () => this.on.look(null),
         },
         svg("title", {}, label), svg("circle", { cx: x, cy: y, r: 13, class: "hit" }), shape(happening.shape, x, y, happening.ink), squares,

@@ -2,7 +2,7 @@
 
 import { html } from "./dom.js";
 import { readEntry, showFact } from "./notation.js";
-import { holdsMessage } from "./values.js";
+import { holdsMessage, show } from "./values.js";
 import { chip } from "./widgets.js";
 
 // The redundant and missing facts among `items`, as [message, process, status], if the run violates Minimality.
@@ -24,20 +24,23 @@ export function faultOfFacts(run, facts) {
   };
 }
 
-// The `fault` for a state. It also marks a stuck message, a part that lost a dependency, and what the deciding test read.
+// The parts of a state that are known to be wrong after a step (marked_values.py), or undefined.
+export function wrongParts(run, process, step) {
+  const { wrong } = run.violation ?? {};
+  return wrong && wrong.process === process && step >= wrong.step ? wrong : undefined;
+}
+
+// The `fault` for a state. It also marks a stuck message, a wrong part, and a value that the deciding test read.
 export function faultOfState(run, process, step, facts) {
   const { violation } = run;
   if (!violation) return undefined;
-  const { loss, message } = violation;
+  const { read, message } = violation;
   const isHere = run.isViolated(step) && (violation.process ?? process) === process;
   const isStuck = isHere && run.violatedProperty.blamesWait && run.at(violation.step).held.some(([one, at]) => one === message && at === process);
-  const lost = loss?.process === process && step >= loss.step ? loss.changes : [];
-  // An explanation counts indices from 0, so its names are those of the page only if that does too.
-  const tests = run.isViolated(step) && run.firstIndex === 0 ? (violation.why ?? []).slice(0, 1).filter((why) => why.process === process) : [];
-  const read = tests.flatMap(({ chain }) => chain).flatMap(({ lines }) => lines).filter(({ role }) => role === "test").flatMap(({ parts }) => parts);
+  const tested = read?.process === process && step >= read.step - 1 ? read.parts : [];
   return (item, name) => {
     if (faultOfFacts(run, facts)(item) || (isStuck && holdsMessage(item, message))) return "offends";
-    if (lost.some((change) => change.startsWith(`${name}: `) && change.includes(" -> "))) return "offends";
-    return read.some((part) => part.startsWith(`${name} = `) || part.startsWith(`${name}.`)) && "tested-part";
+    if (wrongParts(run, process, step)?.parts.includes(name)) return "offends";
+    return tested.includes(`${name} = ${show(item)}`) && "tested-part";
   };
 }

@@ -1,6 +1,6 @@
 // The page's frame: every part of it, with what its controls do.
 
-import { html, svg } from "./dom.js";
+import { html, replace, svg } from "./dom.js";
 import { helpDialog } from "./keys.js";
 import { sourceCard } from "./source.js";
 
@@ -62,14 +62,26 @@ export function build(act, player, names) {
       html("div", { class: "group further" }, parts.toExplanation, parts.toSource, buildMenu(act, player, parts.help))),
     parts.scroll, panel("banner"), panel("narration"), parts.legend);
   const pair = (...columns) => html("div", { class: "pair" }, columns.map((cards) => html("div", {}, cards)));
-  const asked = [card("lesson", "Lesson"), card("selection", "Selected"), card("story", "What goes wrong"), card("difference", "Differences"), card("switches", "Break it yourself"), card("others", "What happens next?")];
-  const told = [card("sent", "Control information"), card("removals", "Removed entries"), card("waits", "Why is it not delivered?"), card("step", "Statements")];
+  const chosen = [card("lesson", "Lesson"), card("selection", "Selected")];
+  const asked = [card("story", "What goes wrong"), card("difference", "Differences"), card("switches", "Break it yourself"), card("others", "What happens next?")];
+  const told = [card("removals", "Removed entries"), card("waits", "Why is it not delivered?"), card("step", "Statements")];
   const listCard = html("section", { class: "card list-card", "aria-label": "The story so far" }, html("h2", {}, "The story so far"), parts.list);
-  document.body.append(
-    parts.header,
-    html("main", {},
-      html("div", { class: "main-column" }, diagramCard, pair(asked, told), pair(listCard, card("properties", "Properties")), card("explanation", "The whole explanation"), sourceCard),
-      card("states", "States")),
-    parts.said, parts.help);
+  const [sent, states, reason, properties] = [card("sent", "Control information"), card("states", "States"), card("reason", "The reason"), card("properties", "Properties")];
+  const column = (...cards) => html("div", { class: "main-column" }, cards);
+  const main = html("main");
+  const arrangements = {
+    // The states stay in view, beside everything else.
+    usual: () => [column(diagramCard, pair([chosen, asked], [sent, told]), reason, pair(listCard, properties), sourceCard), states],
+    // The diagram and the states stay in view, beside the reason or the source.
+    staged: () => [html("div", { class: "stage" }, diagramCard, states), column(reason, chosen, sent, asked, told, listCard, properties, sourceCard)],
+  };
+  parts.arrange = (name) => {
+    if (main.className === name) return;
+    const focused = document.activeElement;
+    replace(main, arrangements[name]()).className = name;
+    focused?.focus({ preventScroll: true });
+  };
+  parts.arrange("usual");
+  document.body.append(parts.header, main, parts.said, parts.help);
   return parts;
 }

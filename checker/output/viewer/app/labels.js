@@ -37,7 +37,7 @@ export function placeNames(run, layout) {
   });
   for (const [x, y] of gone) near.add("names", [x, y - 7, x + 8, y + 7]);
   const place = (happening) => {
-    if (!happening.text || !shown(happening.process)) return null;
+    if (!happening.text || !shown(happening.process) || run.focus?.steps.has(happening.step) === false) return null;
     const away = ring && ring[0] === happening.step && ring[1] === happening.process ? 15 : 7;
     const spots = around(happening.text, layout.x(happening.step) + (happening.shift ?? 0), layout.y(happening.process), away, happening.isNamedLeft ?? happening.shape === "send");
     // Of two marks in one step, each keeps its name on its own side.
@@ -49,7 +49,7 @@ export function placeNames(run, layout) {
   const marks = run.happenings.map((happening, i) => (happening.shape === "send" ? sends[i] : place(happening)));
   const inTransit = new Map();
   for (const packet of run.packets) {
-    if ((packet.message || packet.kind) && shown(packet.to) && isLeft(packet)) {
+    if ((packet.message || packet.kind) && shown(packet.to) && isLeft(packet) && run.focus?.packets.has(packet.number) !== false) {
       const { failure } = run.violation ?? {};
       const away = failure?.message === packet.message && failure?.process === packet.to ? 15 : 6;
       inTransit.set(packet.number, best(inside(around(shortName(run, packet.message, packet.kind), ...layout.landing(packet), away, false)), near));

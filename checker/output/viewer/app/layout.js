@@ -7,6 +7,7 @@ const FIRST_ROW = 62;
 const ROW = 76;
 const LOW_ROW = 54; // without captions, rows can be closer, and leave more of the screen to the data
 const HIDDEN_ROW = 30;
+const COMPACT_HEIGHT = 170; // from the first to the last process, where all must be in view with the states below them
 const FIRST_LANE = 10;
 const LOST_AFTER = 0.6; // the share of its way at which the arrow of a lost packet ends
 const ROOM_FOR_LOOP = 34;
@@ -39,7 +40,8 @@ export class Layout {
     this.bars = new Map(run.bars.filter((bar) => bar.packet).map((bar) => [bar.packet, bar]));
     this.rows = [];
     this.below = FIRST_ROW;
-    const row = run.tla || run.stamp || run.happenings.some(({ caption }) => caption) ? ROW : LOW_ROW + (run.processes > 3 ? 0 : 10);
+    const usual = run.tla || run.stamp || run.happenings.some(({ caption }) => caption) ? ROW : LOW_ROW + (run.processes > 3 ? 0 : 10);
+    const row = run.isCompact ? Math.max(HIDDEN_ROW, Math.min(usual, Math.floor(COMPACT_HEIGHT / (run.processes - 1)))) : usual;
     let y = FIRST_ROW;
     for (let process = 1; process <= run.processes; process += 1) {
       const lanes = Math.max(0, ...run.bars.filter((bar) => bar.process === process).map((bar) => bar.lane + 1));

@@ -49,6 +49,7 @@ export function legend(run, step, isLit) {
       violation.message && [arrow(run.ink(violation.message), "role-offender"), `${run.name(violation.message)}: ${Object.hasOwn(OFFENDERS, violation.property) ? OFFENDERS[violation.property] : "the message that this is about"}`],
       violation.before && [arrow(run.ink(violation.before), "role-earlier"), `${run.name(violation.before)}: should have come first`],
       violation.chain.length > 1 && !isLit && [svg("polyline", { points: "6,10 38,10", class: "chain" }), "the causal chain between them"],
+      run.focus && !isLit && [arrow("plain", "aside"), "other messages, without their waits"],
       violation.ring && [rings(22, 10)[0], violation.failure?.text ?? "where it goes wrong"],
       violation.failure?.isNext && [svg("line", { x1: 22, y1: 0, x2: 22, y2: 20, class: "failure" }), "the step that fails"],
     ] : []),

@@ -57,7 +57,8 @@ function readySpans(run, packet) {
 }
 
 // A bar for each packet that waits and each message that its receiver or its sender keeps; bars that overlap get different lanes.
-export function barsOf(run) {
+// `isShown(bar)` selects among them.
+export function barsOf(run, isShown = () => true) {
   const bars = run.packets.filter((packet) => packet.waitsAfter !== null).map(({ message, to, waitsAfter, received, lost, number, kind }) =>
     ({ message, kind, process: to, since: waitsAfter + 0.5, until: received ?? lost, held: false, packet: number, lost: lost !== null, ready: readySpans(run, run.packets[number - 1]) }));
   let open = new Map();
@@ -72,6 +73,14 @@ export function barsOf(run) {
     for (const bar of open.values()) bar.until = step.number;
     open = now;
   }
+  for (const bar of open.values()) {
+    const dropped = run.violation?.drops?.[`${bar.message} ${bar.process}`];
+    if (bar.held && dropped >= bar.since) bar.until = dropped;
+  }
+  return assignLanes(run, bars.filter(isShown));
+}
+
+function assignLanes(run, bars) {
   const freeFrom = Array.from({ length: run.processes + 1 }, () => []);
   for (const bar of bars.sort((a, b) => a.process - b.process || a.since - b.since)) {
     bar.lane = [...freeFrom[bar.process], 0].findIndex((step) => step < bar.since);

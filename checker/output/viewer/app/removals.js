@@ -7,14 +7,20 @@ import { nameOfPath, notation, same, show } from "./values.js";
 import { codeOf, link, note } from "./widgets.js";
 
 export function removalsAt(run, step) {
-  return ((run.isRecorded(step) && run.removals?.[step]) || []).map((index) => run.values[index]);
+  const removals = ((run.isRecorded(step) && run.removals?.[step]) || []).map((index) => run.values[index]);
+  return removals.filter(({ kind, item }) => kind === "fact" || !isInitialEntry(readEntry(run, item)));
+}
+
+// A log starts with an empty entry for each process. That it gives way to a real one is not worth a sentence.
+function isInitialEntry(entry) {
+  return entry?.number === 0 && !entry.dests?.length;
 }
 
 // `isStruckOut`: a state shows an entry as removed in this step.
 export function removalPanel(run, step, goTo, isStruckOut) {
   const rows = removalsAt(run, step).map((removal) => html("li", { tabindex: "-1" }, describeRemoval(run, step, removal, goTo)));
   const removes = isStruckOut || (run.isRecorded(step) && run.removals?.[step]);
-  const obstacle = removes && !rows.length && !run.compared && findObstacle(run, step);
+  const obstacle = removes && !(run.isRecorded(step) && run.removals?.[step]?.length) && !run.compared && findObstacle(run, step);
   if (obstacle) return [html("h2", {}, "Removed entries"), note(`The page cannot say why this step removes them, because ${obstacle}.`)];
   rows.push(...describeOwnEntry(run, step));
   return rows.length > 0 && [html("h2", {}, `What ${run.who(run.at(step).process)} removes`), html("ul", { class: "removals" }, rows)];
@@ -44,7 +50,7 @@ export function focusRemoval(run, step, process, item) {
   return Boolean(row);
 }
 
-export function describeRemoval(run, step, { kind, path, item, lines, isCertain, reasons }, goTo) {
+function describeRemoval(run, step, { kind, path, item, lines, isCertain, reasons }, goTo) {
   useNotationOf(run);
   const entry = (text) => html("code", { class: "removed" }, text);
   if (kind === "fact") return ["The fact ", entry(showFact(run, item[0], [item[1]])), ` is dropped, ${reasons[0]}.`];

@@ -1,7 +1,7 @@
 // The states of the processes, and the control information of the selected packet; of two algorithms side by side.
 
 import { classes, html } from "./dom.js";
-import { factChips, faultOfFacts, faultOfState, wrongFacts } from "./faults.js";
+import { factChips, faultOfFacts, faultOfState, wrongFacts, wrongParts } from "./faults.js";
 import { showFact, useNotationOf } from "./notation.js";
 import { focusRemoval, removalsAt } from "./removals.js";
 import { aboutPacket, aboutStep, count, whyItWaits } from "./sentences.js";
@@ -34,8 +34,10 @@ export function statePanel(run, other, view, inWords, headers) {
   const stopped = other?.steps.length < view.step && note(`The right side stops after step ${other.steps.length}: it cannot take the next one.`);
   // The source pane may be in the middle of the step.
   const moment = run.pane && view.step > 0 && ` after step ${view.step}`;
+  const wrong = wrongParts(run, run.violation?.wrong?.process, view.step);
   const used = signs.filter(([kind]) => hasMark([cards, headers], kind));
-  return [html("h2", {}, run.isOfLog ? "The latest log entry of each process" : run.compared ? "What each replica shows" : "What each process stores", moment), other && sideNames(run), stopped, cards, html("p", { class: "signs" }, used.map(([kind, text]) => html("span", { class: kind }, text))),
+  return [html("h2", {}, run.isOfLog ? "The latest log entry of each process" : run.compared ? "What each replica shows" : "What each process stores", moment), other && sideNames(run), stopped, html("div", { class: "state-list" }, cards), html("p", { class: "signs" }, used.map(([kind, text]) => html("span", { class: kind }, text))),
+    wrong && hasMark(cards, "offends") && html("p", { class: "muted small" }, wrong.note),
     run.notation && !inWords && html("p", { class: "muted small" }, html("code", {}, "m → 2, 3"), " means: m must still reach 2 and 3.")];
 }
 
@@ -71,12 +73,9 @@ function stateOf({ run, states, wait }, process, step, other, inWords) {
   };
   useNotationOf(run);
   const rendered = render(shown, marks);
-  const { loss } = run.violation ?? {};
-  const isAfterLoss = loss?.process === process && since > loss.step && rendered.querySelector(".offends");
   return html("div", {},
     inWords?.(run, value),
     !(inWords && !Object.keys(shown).length) && html("div", { class: "value" }, rendered),
-    isAfterLoss && note(`The marked part went wrong in step ${loss.step}. This is its value after step ${since}.`),
     items?.length > 0 && fold(`items ${process}`, "required facts", itemTable(run, items)));
 }
 

@@ -1,0 +1,122 @@
+"""Browser tests of the reason on a page: it is the terminal's, fits a laptop's screen, and marks only what is known."""
+
+import re
+
+import pytest
+
+from precede import check
+from precede.checker.output.viewer import build_document
+from precede.checker.render.run_report import counterexample_lines
+from tests.common.fixtures.planted_posts import CASES, MUTATIONS, find_counterexample
+from tests.common.support.accessibility import find_barriers
+from tests.common.support.browser import (
+    click,
+    click_button,
+    emulate_screen,
+    find,
+    list_out_of_sight,
+    overflows,
+    phone_screen,
+    text,
+    texts,
+)
+from tests.common.support.violating_mutants import MODELS, find_violating_mutants
+
+pytestmark = pytest.mark.external
+
+
+@pytest.fixture(autouse=True)
+def laptop(browser):
+    with emulate_screen(browser, 1366, 768):
+        yield
+
+
+def page_of(trace):
+    return build_document(trace, ahead=0)
+
+
+def squeeze(words):
+    return re.sub(r"[\s`]", "", words)
+
+
+def assert_reason_is_the_terminals(browser, trace):
+    """The page has the terminal's explanation whole, in its order, and with nothing in between."""
+    printed = "\n".join(map(str, counterexample_lines(trace)))
+    shown = squeeze(text(browser, ".why"))
+    assert shown.startswith("Why") and shown in squeeze(printed)
+    assert squeeze(printed[printed.index("\nWhy ") :].split("\n\n")[0]) in shown
+
+
+@pytest.mark.parametrize("name", MUTATIONS)
+def test_the_first_screen_has_the_terminals_reason(opened, tmp_path, name):
+    trace = find_counterexample(name, tmp_path)
+    browser = opened(page_of(trace))
+    assert_reason_is_the_terminals(browser, trace)
+    assert list_out_of_sight(browser, ".scroll", ".why", ".acted .matrix") == []
+    assert texts(browser, ".state dt") == ["owed", "got", "tray"] * 3
+    wrong = [part.get_attribute("data-part") for part in find(browser, ".state td.offends .part")]
+    assert wrong == (["owed[1][3]"] if name == "overwrite" else [])
+
+
+@pytest.mark.sample(4)
+@pytest.mark.parametrize("name", MODELS)
+def test_the_page_of_a_model_in_any_style_has_the_terminals_reason(opened, tmp_path, name):
+    trace = next(trace for _, _, trace in find_violating_mutants(name, tmp_path) if trace.reasons)
+    assert_reason_is_the_terminals(opened(page_of(trace)), trace)
+
+
+def test_a_right_counter_is_not_blamed_and_only_the_value_that_was_read_is_marked(opened):
+    trace = check(CASES / "chain.py", processes=2, sends=6, property="CausalOrder").trace
+    browser = opened(page_of(trace))
+    assert "chain.py:9: before = {k: n % 5" in text(browser, ".why") and not find(browser, ".offends")
+    assert texts(browser, ".state .tested-part") == ["0"]
+    click(browser, "[aria-label^='step back']")
+    assert texts(browser, ".state .tested-part") == ["0", "0"]
+
+
+def test_a_counter_that_rightly_goes_down_is_not_blamed(tmp_path):
+    source = (CASES / "epoch.py").read_text().replace("return {k: 0 for k", "return {0: 2} | {k: 0 for k")
+    source = source.replace("len(state) == 5 and min(state.values()) >= 3", "not state[0]")
+    source = source.replace("else dict(state)", "else {k: n for k, n in state.items() if k}\n        state[0] -= 1")
+    (tmp_path / "countdown.py").write_text(source)
+    trace = check(tmp_path / "countdown.py", processes=2, sends=3, property="CausalOrder").trace
+    assert trace.lost_dependency.kind == "forgotten" and page_of(trace)["violation"]["wrong"] is None
+
+
+def test_the_bar_of_a_dropped_message_ends(opened, tmp_path):
+    trace = find_counterexample("drop", tmp_path)
+    browser = opened(page_of(trace))
+    bar, ring = (find(browser, f".canvas {one}")[0].rect for one in (".bar", ".ring"))
+    assert bar["x"] + bar["width"] < ring["x"] + ring["width"]
+
+
+def test_a_long_run_shows_its_chain_and_one_switch_shows_everything(opened):
+    options = {"search": "directed", "processes": 5, "sends": 30, "runs": 12, "property": "CausalOrder"}
+    trace = check(CASES / "epoch.py", **options).trace
+    early, overtaken = (trace.names.message(one) for one in (trace.violation.message, trace.violation.before))
+    browser = opened(page_of(trace))
+    assert {"epoch.py:9", "epoch.py:10"} <= set(texts(browser, ".why .to-line")) and not find(browser, ".offends")
+    assert list_out_of_sight(browser, ".process-name", ".why") == [] and not find(browser, ".canvas .wait")
+    assert {title.split()[0] for title in texts(browser, ".canvas .packet:not(.aside) > title")} == {early, overtaken}
+    assert {early, overtaken} <= set(texts(browser, ".canvas .event .name")) and find_barriers(browser) == []
+    click_button(browser, "Show everything")
+    assert len(find(browser, ".canvas .wait")) > 10 and not find(browser, ".canvas .aside")
+
+
+def test_the_source_opens_beside_the_diagram_and_a_phone_has_the_reason_below_it(opened, browser, tmp_path):
+    page = page_of(find_counterexample("one pass", tmp_path))
+    click_button(opened(page), "Source")
+    assert list_out_of_sight(browser, ".scroll", ".line[aria-current]") == []
+    with phone_screen(browser):
+        opened(page)
+        tops = [find(browser, one)[0].rect["y"] for one in (".scroll", ".why", ".states-card")]
+        assert tops == sorted(tops) and not overflows(browser, "html")
+
+
+def test_a_property_of_the_end_has_a_table_in_which_markup_stays_text(opened):
+    trace = check(CASES / "board.py", sends=2, property=f"{CASES}/board.py:same_title").trace
+    browser = opened(page_of(trace))
+    assert_reason_is_the_terminals(browser, trace)
+    assert texts(browser, ".why th") == ["title", "process 1", "process 2", "process 3"]
+    assert set(texts(browser, ".why th + td")) == {"<b>by 2</b>", "<b>by 3</b>"}
+    assert not find(browser, ".why b") and find_barriers(browser) == []
