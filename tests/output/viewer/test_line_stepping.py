@@ -220,7 +220,7 @@ def test_each_frame_of_an_exception_has_its_own_values(opened, tmp_path):
     assert position(browser) == (1, 9) and variables(browser)["pid"] == "3"
     click(browser, ".caller")
     assert position(browser) == (1, 32) and variables(browser)["message"] == "3.1"
-    click(browser, ".traceback li:last-child .to-line")
+    find(browser, ".why .to-line")[-1].click()
     assert position(browser) == (1, 9)
 
 

@@ -10,7 +10,6 @@ from precede.checker.render.run_report import counterexample_lines
 from tests.common.fixtures.planted_posts import CASES, MUTATIONS, find_counterexample
 from tests.common.support.accessibility import find_barriers
 from tests.common.support.browser import (
-    click,
     click_button,
     emulate_screen,
     find,
@@ -70,8 +69,8 @@ def test_a_right_counter_is_not_blamed_and_only_the_value_that_was_read_is_marke
     browser = opened(page_of(trace))
     assert "chain.py:9: before = {k: n % 5" in text(browser, ".why") and not find(browser, ".offends")
     assert texts(browser, ".state .tested-part") == ["0"]
-    click(browser, "[aria-label^='step back']")
-    assert texts(browser, ".state .tested-part") == ["0", "0"]
+    click_button(browser, "step 6")
+    assert texts(browser, ".state .tested-part") == ["0", "0"] and find(browser, ".why")
 
 
 def test_a_counter_that_rightly_goes_down_is_not_blamed(tmp_path):

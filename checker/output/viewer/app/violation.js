@@ -46,7 +46,7 @@ function firstDifference(run, step, text, view, goTo) {
 }
 
 export function reasonPanel(run, view, goTo) {
-  if (!hasReason(run) || !(isShown(run, view) || leadsWithReason(run))) return null;
+  if (!hasReason(run) || !isShown(run, view)) return null;
   const { why, whole } = run.violation;
   const reason = html("div", { class: "why" }, layOutRows(run, why, goTo));
   reason.querySelector(".rows-of-reason")?.classList.add("deciding");
@@ -78,5 +78,5 @@ function layOutRows(run, rows, goTo) {
 function layOutPiece(run, [kind, text, target], goTo) {
   if (kind === "code") return codeOf(text);
   if (kind === "line") return linkToMark(run.pane.marks[target], text, goTo);
-  return kind === "step" ? link(text, () => goTo({ step: target }), "to-step") : breakable(text);
+  return kind === "step" ? link(text, () => goTo({ step: target, place: { isQuoted: true } }), "to-step") : breakable(text);
 }
