@@ -96,7 +96,7 @@ def test_a_header_leads_to_the_line_that_made_it(opened, barrier):
 
 def test_the_keyboard_reaches_a_part(opened, barrier):
     browser = opened(barrier)
-    browser.execute_script("document.querySelector('.frame').focus()")
+    browser.execute_script("document.querySelector('.scroll').focus()")  # the states follow the diagram
     for _ in range(10):
         press(browser, TAB)
         if browser.switch_to.active_element.get_attribute("data-part"):
