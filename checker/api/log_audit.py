@@ -34,6 +34,7 @@ from precede.checker.support.options import (
 )
 from precede.checker.support.progress import ProgressLine, text_callback
 from precede.checker.support.shell import format_command
+from precede.checker.support.verdicts import Verdict
 from .jobs import SparkOptions, library_call
 
 if TYPE_CHECKING:
@@ -54,7 +55,7 @@ EventOrder = Literal["lines", "time", "merge"]
 Thousands = Literal[",", "."]
 READING_OPTIONS = (
     "send", "receive", "deliver", "other", "fields", "format", "order", "parser", "delimiter", "together", "attempt",
-    "skew", "separate",
+    "skew", "separate", "process",
 )  # fmt: skip
 """The options that a suggested command repeats."""
 PATH_FIELD = re.compile(r"process=\((word(?: \w+)+|path(?: [1-9]\d?)?)\)")
@@ -159,6 +160,13 @@ class AuditOptions(SparkOptions):
         None, "The execution for all events, of any log, that name none.", metavar="NAME", section=Section.READING
     )
     separate: bool = option(False, "The logs are separate runs, even if they could be one.", section=Section.READING)
+    process: tuple[str, ...] = option(
+        (),
+        "These files, folders or patterns are one process, if no field names it; may be repeated.",
+        metavar="NAME=FILE,...",
+        section=Section.READING,
+        convert=as_settings,
+    )
     diagrams: int = option(5, "Diagrams of an execution in --out, at most (0 to 100).", Integer(0, 100), "N")
     html: str | Path | None = option(
         None,
@@ -192,7 +200,7 @@ class AuditOptions(SparkOptions):
             raise UsageError("--together and --separate contradict each other; leave out one")
         if self.follow and self.order == "merge":
             raise UsageError("--order merge is for several files, and --follow reads one log")
-        if self.follow and any(map(PATH_FIELD.fullmatch, self.fields)):
+        if self.follow and (self.process or any(map(PATH_FIELD.fullmatch, self.fields))):
             raise UsageError("paths name the processes of several files, and --follow reads one log")
         if self.delimiter and not self.parser:
             raise UsageError("--delimiter is about the expression of --parser, which is not given")
@@ -220,7 +228,8 @@ class AuditOptions(SparkOptions):
         else:
             refuse_options(self, ["window"], "needs --follow")
         if self.sequence:
-            refuse_options(self, ("verbose", "diagrams"), "is for an audit of sends and deliveries, not --sequence")
+            reason = "is for an audit of sends and deliveries, not --sequence"
+            refuse_options(self, ("verbose", "diagrams", "process"), reason)
         if not self.out:
             refuse_options(self, ["diagrams"], "needs --out")
         if self.frame is not None:
@@ -299,7 +308,20 @@ class AuditOptions(SparkOptions):
             format=format,
             separate=self.separate,
             naming=path_field[1] if path_field else None,
+            processes=self._parse_processes(),
         )
+
+    def _parse_processes(self) -> dict[str, str]:
+        """Return the process for each pattern of files that --process names."""
+        processes: dict[str, str] = {}
+        for pair in self.process:
+            name, _, patterns = pair.partition("=")
+            if not (name and all(patterns.split(","))):
+                raise UsageError(f"--process {pair}: write NAME=FILE,FILE, such as shop=producer.log,consumer.log")
+            for pattern in patterns.split(","):
+                if processes.setdefault(pattern, name) != name:
+                    raise UsageError(f"--process gives {pattern} to both {processes[pattern]} and {name}")
+        return processes
 
     def _parse_words(self) -> dict[str, int]:
         """Return the kind of event, as an index into KIND_NAMES, for each word that the user has named."""
@@ -346,11 +368,11 @@ class AuditOptions(SparkOptions):
                     words += [flag_of(self, name)] if one is True else [flag_of(self, name), str(one)]
         return format_command(*words)
 
-    def restate(self, field: str | None = None, **changes: Any) -> str:
-        """Return the command that checks the same, with some options changed. `field` is a value for --field."""
-        if field:
-            meaning = field.partition("=")[0]
-            changes["fields"] = (*(one for one in self.fields if not one.startswith(f"{meaning}=")), field)
+    def restate(self, field: str | None = None, naming: str | None = None, **changes: Any) -> str:
+        """Return the command that checks the same, with some options changed. `field` and `naming` go to --field."""
+        for pair in filter(None, (naming, field)):
+            meaning, fields = pair.partition("=")[0], changes.get("fields", self.fields)
+            changes["fields"] = (*(one for one in fields if not one.startswith(f"{meaning}=")), pair)
         of_model = ("model", "readings", "settings") if isinstance(self.model, str) else ()
         return replace(self, **changes).format_command("key", "master", *of_model)
 
@@ -384,6 +406,7 @@ def run_audit(
     from precede.checker.audit.on_spark.cluster import Cluster
     from precede.checker.audit.output.report import AuditResult
     from precede.checker.audit.readers.sources import locate_logs
+    from precede.checker.audit.readers.unrelated_files import offer_to_leave_out
     from precede.checker.audit.replay.conformance import ModelChoice
     from precede.checker.audit.sequences.advice import find_alternative
     from precede.checker.audit.sequences.report import SequenceResult
@@ -407,6 +430,8 @@ def run_audit(
             outcome = audit_sequences(paths, read_options, rules, text_callback(progress), cluster)
             alternative = find_alternative(outcome, options.apply_variant)
             readings = outcome.choice.list_readings(options.restate) if outcome.choice else []
+            if outcome.verdict == Verdict.INCOMPLETE:
+                readings += offer_to_leave_out(outcome.unread_files, outcome.sources, paths, options.restate)
             return SequenceResult(outcome, options.format_command(), alternative, readings)
         request = runner.AuditRequest(
             paths=paths,
@@ -491,6 +516,7 @@ def audit(
     parse_limit: float = AuditOptions.parse_limit,
     together: str | None = None,
     separate: bool = False,
+    process: Mapping[str, str] | Iterable[str] | str = (),
     diagrams: int = AuditOptions.diagrams,
     html: str | Path | None = None,
     master: str | None = None,

@@ -1,7 +1,7 @@
 """Audit recorded message logs: was causal order violated, where, and what would each algorithm have cost?
 
 `runner` audits whole logs: it calls `execution_audit` for each `execution`, and then `totals` and `reasons`.
-`file_readings` compares the ways in which several files may belong together. The packages are:
+`file_readings` tries the ways in which several files may belong together. The packages are:
 
 - `readers` parses logs into a table of events (`tables`), and counts what it has read.
 - `matching` finds the messages, and pairs their deliveries with their sends.

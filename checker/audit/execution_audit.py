@@ -70,6 +70,8 @@ class AuditOutcome:
     divided: int = 0  # the executions that Spark has divided among several tasks
     has_semantic_order: bool = False  # whether the logs are of nodes whose sends say on what they depend
     separate_logs: int = 0  # the executions that only their files or folders tell apart
+    codes: frozenset[str] = frozenset()  # those of the `reasons.CAUSES_FIRST` that occur
+    assumptions: Sequence[str] = ()  # the restrictions on how the files were taken, and on those left out
     is_contested: bool = False  # whether the answer depends on how the files belong together
     readings: list[dict[str, str]] = field(default_factory=list)  # then: the command for each way (see `readings`)
 

@@ -5,7 +5,7 @@ Where precede has to guess among them, it gives a verdict only if they agree. Ot
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
 from precede.checker.core.trace.values import printable
@@ -16,7 +16,10 @@ ONE_LOG = "all"
 SUCCESSIVE = "each file ends before the next one in this command begins"
 """The condition of a command with --order lines that names the files."""
 SEPARATE_RUNS: dict[str, dict[str, Any]] = {"they are separate runs": {"separate": True, "together": None}}
-OWN_PROCESSES: dict[str, dict[str, Any]] = {"each file is a process": {"field": "process=(path)"}}
+PROCESS_QUESTION = (
+    "no field names the process, and the answer depends on which files are one; choose a command below, or give "
+    "--process NAME=FILE,FILE"
+)
 UNORDERED_TOPICS = "a process has a file for each topic, and no dates order its events across them; log their times"
 Restate = Callable[..., str]
 """Returns the user's command with the options that its keywords change."""
@@ -49,6 +52,16 @@ def ask_one_or_several(finding: str, **joining: Any) -> Choice:
     )
 
 
+def ask_how_to_join(**joining: Any) -> Choice:
+    """Return the command for files that can only be one log. `joining` has its further options."""
+    either = ask_one_or_several("", **joining).options
+    order = f" --order {joining['order']}" if "order" in joining else ""
+    return Choice(
+        f"messages go from one file to another, but the order of the files is not known; give --together NAME{order}",
+        {condition: options for condition, options in either.items() if condition not in SEPARATE_RUNS},
+    )
+
+
 def _name_in_order(logs: Sequence[Log]) -> dict[str, Any]:
     return {"order": "lines", "logs": tuple(str(log.place) for log in logs)}
 
@@ -74,34 +87,14 @@ def ask_names_or_dates(logs: Sequence[Log]) -> Choice:
     )
 
 
-def ask_for_processes(shared: Mapping[int, str]) -> Choice:
-    """Return the choice of what names a process. `shared` has a name that files share for each N of `(path N)`."""
-    options = dict(OWN_PROCESSES)
-    for part, name in shared.items():
-        options[f"names such as `{name}` are the processes"] = {"field": f"process=(path {part})"}
-    return Choice(
-        "no field names the process, and the paths may name it in several ways; give --field 'process=(path)' if "
-        "each file is a process, or else 'process=(path N)' for the Nth name from the end",
-        options,
-    )
-
-
-def ask_for_words(words: Collection[str]) -> Choice:
-    """Return the choice for files that may be one process, because their names begin with the same of these words."""
-    field = f"process=(word {' '.join(sorted(words))})"
-    condition = " and ".join(f"the files of `{word}` are one process" for word in sorted(words))
-    return Choice(
-        "no field names the process, and files with similar names may be one; give --field 'process=(path)' if each "
-        f"file is a process, or else '{field}'",
-        {**OWN_PROCESSES, condition: {"field": field}},
-    )
-
-
 def ask_lines_or_times(logs: Sequence[Log]) -> Choice:
-    """Return the choice for a table in which the rows of a part contradict their times."""
-    lines = "lines" if all(log.inside for log in logs) else "merge"  # "lines" would take named files as they come
+    """Return the choice for files that their times interleave, if the rows of one contradict these."""
+    are_parts = all(log.shares_layout or log.table for log in logs)
+    # "lines" would take other files one after the other.
+    lines = "lines" if are_parts and all(log.inside for log in logs) else "merge"
+    file = "part file" if are_parts else "file"
     return Choice(
-        "the rows of a part file contradict their times, and the two orders give different answers; give --order time "
+        f"the rows of a {file} contradict their times, and the two orders give different answers; give --order time "
         f"or --order {lines}",
         {
             "the times say when each row was logged": {"order": "time"},

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -28,21 +28,24 @@ from precede.checker.spark.remote_files import LogPath, RemoteFolder
 from precede.checker.spark.storage import StoragePath
 from precede.checker.support.verdicts import Verdict
 from precede.checker.support.version import TOOL
+from .arrangement import Arrangement
 from .distributed.datasets import Block, Streams, merge_blocks
 from .execution import dictionary_encode
 from .execution_audit import LOCAL_ENGINE, LONG_LOG_EVENTS, AuditOptions, AuditOutcome, audit
 from .file_readings import Events, FileReadings, RowBatches
 from .file_relations import Query, compare_outlines, outline_events
+from .guessed_processes import describe_guess
 from .handlers.handler_order import OrderRules
 from .matching.message_ids import replace_column
 from .on_spark.cluster import Cluster
 from .order.evidence import Evidence
 from .output.report import build_json_report
 from .output.store import AuditStore
-from .readers.detection import CLOCKS, SHIVIZ, TRACE
-from .readers.read_stats import STATS_COLUMNS, LogSurvey
-from .readers.row_order import arrange_logs, choose_row_order
+from .readers.detection import CLOCKS, SENTENCES, SHIVIZ, TRACE
+from .readers.read_stats import STATS_COLUMNS, LogSurvey, ReadStats
+from .readers.row_order import arrange_logs, choose_row_order, has_own_order
 from .readers.sources import Log, ReadOptions, count_logs, detect_logs, read_all, read_spans
+from .readers.unrelated_files import describe_unrelated, find_unmentioning, leave_out, offer_to_leave_out, read_texts
 from .readings import Restate
 from .reasons import choose_reasons
 from .replay.conformance import ModelChoice, load_replayable_model, require_replayable
@@ -138,24 +141,58 @@ def _audit_logs(
         engine, opened = f"Spark on {cluster.address}", open_events(survey, options, cluster, progress)
     else:
         engine, opened = LOCAL_ENGINE, nullcontext(_read_locally(survey, options, progress))
-    result = AuditOutcome(
-        engine=engine,
-        uses_spark=cluster is not None,
-        resumed=len(done),
-        rules=rules,
-        command=request.command,
-        evidence=Evidence(request.rules.key, count_logs(logs)),
-        notes=request.read_options.notes,
-        unread=request.read_options.unread,
-    )
+
+    def add_up(arrangement: Arrangement, batches: RowBatches, store: AuditStore | None = None) -> AuditOutcome:
+        result = AuditOutcome(
+            engine=engine,
+            uses_spark=cluster is not None,
+            resumed=len(done),
+            rules=rules,
+            command=request.command,
+            evidence=Evidence(request.rules.key, count_logs(logs)),
+            notes=arrangement.survey.options.notes,
+            unread=request.read_options.unread,
+        )
+        _add_up(result, batches, request, arrangement.survey, store)
+        return result
+
+    def evaluate(arrangement: Arrangement) -> AuditOutcome:
+        return add_up(arrangement, arrangement.main.audit_briefly())
+
     with opened as (events, options):
-        readings = FileReadings(events, survey, options, request.rules.order)
-        _add_up(result, readings.audit(done), request, survey, store)
-        if choice := readings.compare(result):
-            result.doubts.insert(len(result.doubts) if result.verdict == Verdict.INCOMPLETE else 0, choice.reason)
-            result.is_contested, result.readings = True, choice.list_readings(request.restate)
-            result.traces, result.deviation = {}, None
+        readings = FileReadings(_drop_unrelated_files(events, survey), survey, options, request.rules.order)
+        likeliest = readings.likeliest
+        is_stored_later = store is not None and readings.has_rivals  # a folder has the results of only one reading
+        result = evaluate(likeliest) if is_stored_later else add_up(likeliest, likeliest.main.audit(done), store)
+        chosen, outcome, choice = readings.decide(result, evaluate)
+        if is_stored_later or chosen is not likeliest:
+            result = add_up(chosen, chosen.main.audit(done), store)
+            result.separate_logs = outcome.separate_logs
+    result.assumptions = [*describe_guess(chosen.survey), *describe_unrelated(survey.options)]
+    if choice:
+        result.doubts.insert(len(result.doubts) if result.verdict == Verdict.INCOMPLETE else 0, choice.reason)
+        result.is_contested, result.readings = True, choice.list_readings(request.restate)
+        result.traces, result.deviation = {}, None
+    if result.verdict == Verdict.INCOMPLETE:
+        result.readings += offer_to_leave_out(survey.list_unread_files(), survey.logs, request.paths, request.restate)
     return result, store
+
+
+def _drop_unrelated_files(events: Events, survey: LogSurvey) -> Events:
+    """Leave out the files without messages that mention no id of the others. Spans and clocks may have no ids."""
+    read = [stats.log for stats in survey.stats if stats.messages]
+    if any(map(has_own_order, survey.logs)):
+        return events
+    # Records with an id and an unknown verb are events. But any three words pass for a sentence.
+    with_events = {stats.log.path for stats in survey.stats if stats.unknown and stats.log.format != SENTENCES}
+    unread = [path for path in survey.list_unread_files() if path not in with_events]
+    unrelated = find_unmentioning(read_texts(unread, read), events.inspect)
+    leave_out(unrelated, survey.options)
+    numbers = [log.number for log in survey.logs if log.path in unrelated]
+    if not numbers:
+        return events
+    survey.adopt([ReadStats(stats.log) if stats.log.number in numbers else stats for stats in survey.stats])
+    return events.drop(numbers)
 
 
 def _add_up(
@@ -177,7 +214,7 @@ def _add_up(
     result.logs = [stats.as_json(survey.options.name(stats.log.path)) for stats in survey.stats]
     if not request.rules.key and any(stats.keys for stats in survey.stats):  # the readers have guessed a key
         result.key_field = next((name for log in survey.logs for name in log.form.layout.fields.get("key", ())), None)
-    result.doubts = choose_reasons(result, survey, reasons)
+    result.doubts, result.codes = choose_reasons(result, survey, reasons), frozenset(reasons)
     result.has_semantic_order = any(has_dependencies(log.path) for log in logs if isinstance(log.path, Path))
 
 
@@ -205,6 +242,7 @@ def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any
         "attempt": request.rules.attempt != "successful" and request.rules.attempt,
         "separate": request.read_options.separate,
         "naming": request.read_options.naming,
+        "processes": dict(request.read_options.processes),
         "skew": request.rules.skew,
         "model": request.algorithm and model_digest(load_replayable_model(request.algorithm).model),
         "steps": [[stat.st_size, stat.st_mtime_ns] for stat in steps],
@@ -260,6 +298,12 @@ class _LocalEvents(NamedTuple):
         table = change(self.table)
         is_sorted = (np.diff(table["file"].to_numpy()) >= 0).all()
         return self._replace(table=table if is_sorted else table.sort_by("file"))
+
+    def inspect(self, question: Callable[[pa.Table], pa.Table]) -> list[pa.Table]:
+        return [question(self.table)]
+
+    def drop(self, files: Collection[int]) -> Events:
+        return self._replace(table=self.table.filter(~np.isin(self.table["file"].to_numpy(), list(files))))
 
     def audit(self, joined: Mapping[str, str], options: AuditOptions, done: set[str]) -> RowBatches:
         table = self.table

@@ -140,7 +140,9 @@ def test_logs_of_single_processes_are_joined_into_one_execution(capsys, tmp_path
     assert found["executions"][0]["causal_pair"]["late_sent"]["file"].endswith("a.ndjson")
     separate_code, found = run_audit(capsys, *logs)
     assert separate_code == 12 and [e["execution"] for e in found["executions"]] == [f"{tmp_path.as_posix()}/*.ndjson"]
-    separate_code, found = run_audit(capsys, *(log.rename(tmp_path / f"{i}.log") for i, log in enumerate(logs)))
+    renamed = [log.rename(tmp_path / f"{i}.log") for i, log in enumerate(logs)]
+    assert run_audit(capsys, *renamed)[0] == 12  # apart, the receipts would lack their sends
+    separate_code, found = run_audit(capsys, *renamed, "--separate")
     assert separate_code == 3 and len(found["executions"]) == 3 and "--together" in found["answer"]
 
 

@@ -12,6 +12,7 @@ from tests.common.fixtures.audit_logs import write_log
 
 CASES = Path(__file__).parents[1] / "cases" / "logs"
 KEY, ALLOW = {"key": "key"}, {"allow_repeats": True}
+GOT = {"deliver": "got"}
 PARSER = {"parser": r"n=(?<seq>\d+)"}
 ADVICE = [
     # The log, with "|" between its lines; the first options; the advice; the options that follow it; the exit code.
@@ -49,8 +50,9 @@ ADVICE = [
     ("seq,key,taken|1,a,5|2,a,6", {"order": "time"}, "--field time=NAME", {"field": "time=taken"}, 0),
     ("n=1|n=2", PARSER | {"order": "time"}, "in --parser, or --order lines", {"order": "lines"}, 0),
     ("Opened seq=2|Closed seq=1", {}, "WORD or --field text=", {"field": "text="}, 12),
-    ("Got seq=1|Queue ends at seq=9|Got seq=2", {}, "--deliver got", {"deliver": "got"}, 0),
-    ("Got seq=1|Got seq=3|Skipped seq=2", {}, "choose with --deliver WORD", {"deliver": "got"}, 0),
+    ("Got seq=1|Queue ends at seq=9|Got seq=2", {}, "got --other queue", GOT | {"other": "queue"}, 0),
+    ("Got seq=1|Got seq=3|Skipped seq=2", {}, "choose with --deliver WORD", GOT | {"other": "skipped"}, 0),
+    ("Got seq=1|Got seq=3|Skipped seq=2", GOT, "or else to --other", {"other": "skipped"}, 0),
     ("Got seq=1|Got seq=3|Sent seq=2", {}, "or --field kind= --field text=", {"field": ["kind=", "text="]}, 12),
     ("Got seq=1|Got seq=2|Done seq=1", {}, "the deliveries to --other", {"other": "done"}, 0),
     ("Got seq=1|Got seq=2, seq=1|Got seq=3", {}, "give a --parser", {"parser": r"Got seq=(?<seq>\d+)"}, 0),
@@ -166,9 +168,9 @@ def test_following_the_advice_gives_a_verdict(tmp_path, lines, first, advice, th
         ),
         (
             (f"{HEAD}|a,send,1|a,send,2|c,deliver,1", f"{HEAD}|b,deliver,2|b,deliver,1|d,send,3"),
-            {},
+            {"separate": True},
             "--together NAME",
-            {"together": "run"},
+            {"together": "run", "separate": False},
         ),
     ],
 )

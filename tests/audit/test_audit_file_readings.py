@@ -64,6 +64,10 @@ def cut(rows, pattern):
     return files
 
 
+def drop_service(files):
+    return {name: pd.DataFrame(rows).drop(columns="service").to_dict("records") for name, rows in files.items()}
+
+
 def list_files(folder):
     return sorted(path for path in folder.rglob("*") if path.is_file())
 
@@ -80,6 +84,8 @@ NAMES = ["{word}.log", "{word}/{word}.csv", "app.log.{n}", "part-0000{n}.parquet
 NAMES += ["zone={word}/rows.json", "seed={n}/app.log", "{n}/{word}.jsonl", "app-2026-01-0{n}.log", "{word}"]
 PROCESS_NAMES = ["{word}/{service}/app.log", "{service}/{word}/app.log", "{word}/{service}.log", "{service}.{word}.log"]
 PROCESS_NAMES += ["{service}-{word}.log", "{service}{n}.csv"]
+POD_NAMES = ["shop_{word}/{service}/0.log", "shop_{service}-5f7d9/{service}/{n}.log"]
+UNTELLING_NAMES = ["{word}.log", "{word}/{word}-json.log"]
 FLAGS = [[], [], ["--together", "all"], ["--order", "lines"], ["--order", "lines", "--together", "all"]]
 
 
@@ -93,26 +99,36 @@ def cut_at_random(rng, rows, by):
 
 def is_true(condition, words, files):
     """Return whether the condition of a printed command is true of `files`, which maps paths to parts of one log."""
-    if "each file ends before" in condition:
-        rows = [row for word in words for row in files.get(word, ())]
-        return rows == sorted(rows, key=lambda row: row["time"])
     services = [rows[0]["service"] for rows in files.values()]
-    if condition == "each file is a process":
-        return len(set(services)) == len(services)
-    return any(phrase in condition for phrase in ["one log", "the times say", *(f"`{one}`" for one in services)])
+    rows = [row for word in words for row in files.get(word, ())]
+
+    def is_true_part(part):
+        if "each file ends before" in part:
+            return rows == sorted(rows, key=lambda row: row["time"])
+        if part == "each file is a process":
+            return len(set(services)) == len(services)
+        return any(phrase in part for phrase in ["one log", "the times say", *(f"`{one}`" for one in services)])
+
+    return all(map(is_true_part, condition.split(", and ")))
 
 
-def follow_true_readings(words, files, report):
-    """Return the exit code at which a user arrives who follows each printed command whose condition is true."""
-    code = run([*words, "--json", str(report)])
+def follow_true_reading(words, files, report, rounds=1):
+    """Return the report of a user who follows the printed command whose condition is true. It must ask no more."""
+    run([*words, "--json", str(report)])
     printed = json.loads(report.read_text())
+    assert rounds or not printed["readings"], words
     for reading in printed["readings"]:
         command = shlex.split(reading["command"])[1:]
         if is_true(reading["condition"], command, files):
-            return follow_true_readings(command, files, report)
+            return follow_true_reading(command, files, report, rounds - 1)
     if "lines and times disagree" in printed["answer"]:
-        return follow_true_readings([*words, "--order", "time"], files, report)
-    return code
+        return follow_true_reading([*words, "--order", "time"], files, report)
+    return printed
+
+
+def wrap_in_cri(path):
+    lines = path.read_text().splitlines()
+    path.write_text("".join(f"{json.loads(line)['time']}Z stdout F {line}\n" for line in lines))
 
 
 @pytest.mark.slow
@@ -136,17 +152,27 @@ def test_a_log_that_is_cut_at_random_never_gets_the_opposite_verdict(tmp_path):
             patterns, without = [one for one in NAMES if "{n}" not in one or by == {"topic"}], ["time"]
         if make is clinic and "service" in by and rng.random() < 0.6:
             patterns, without = PROCESS_NAMES, [*without, "service"]
+        if make is clinic and "service" in by and "time" not in without and rng.random() < 0.5:
+            patterns = rng.choice([POD_NAMES, UNTELLING_NAMES])
         pattern, files = rng.choice(patterns), {}
         for n, piece in zip(rng.sample(range(1, 10), len(pieces)), pieces, strict=True):
             name = pattern.format(n=n, word="".join(rng.choices("bcdfgxyz", k=8)), service=piece[0]["service"])
             files[str(folder / "cut" / name)] = piece
         save(folder, files, without)
+        for path in list_files(folder / "cut") if patterns is POD_NAMES else ():
+            wrap_in_cri(path)
 
         logs, flags = rng.choice([[str(folder / "cut")], sorted(files)]), rng.choice(FLAGS)
         if "time" in without and "lines" in flags and by != {"topic"}:
             logs = [str(folder / "cut")]  # to name such files would be to state their order
         words = ["audit", *logs, *flags, *(["--sequence", "offset"] if options else [])]
-        found = follow_true_readings(words, files, folder / "report.json")
+        report = follow_true_reading(words, files, folder / "report.json")
+        found, services = report["exit_code"], [rows[0]["service"] for rows in files.values()]
+        if patterns is UNTELLING_NAMES and "service" in without and len(set(services)) < len(services):
+            # No tool can know which of these files are one process, so the verdict says what it assumed.
+            assert found == 3 or (found in (0, expected) and "each file as one process" in report["answer"]), words
+            stated = [f"--process={service}={path}" for service, path in zip(services, files, strict=True)]
+            found = follow_true_reading([*words, *stated], files, folder / "report.json")["exit_code"]
         assert found == expected or (found == 3 and "time" in without), words
 
     check()
@@ -289,7 +315,7 @@ def test_files_that_overlap_in_time_are_not_advised_to_follow_each_other(tmp_pat
 @pytest.mark.parametrize(("fault", "expected"), [(None, 0), (2, 12)])
 def test_files_of_one_name_may_be_one_process(tmp_path, fault, expected):
     folders = save(tmp_path / "folders", cut(clinic(fault), "{topic}/{service}.log"), without=["service"])
-    assert codes(folders, together="all", order="merge")[:3] == [3, 0, expected]
+    assert codes(folders, together="all", order="merge") == ([3, 0, 12] if fault else [0])
     renamed = save(tmp_path / "renamed", cut(clinic(fault), "{service}.{topic}.log"), without=["service"])
     assert codes(renamed)[0] == (3 if fault else 0)
     assert codes(renamed, together="all", order="merge") == ([3, 0, 12] if fault else [0])
@@ -410,7 +436,7 @@ def save_timed_events(folder, files):
 )
 def test_a_fault_between_similar_files_does_not_hold(tmp_path, files):
     _, shared = precede.audit(save_timed_events(tmp_path, files)).json["readings"]
-    assert shared["condition"] == "the files of `mail` are one process"
+    assert shared["condition"].split(", and ")[0] == "the files of `mail` are one process"
 
 
 def test_a_stated_word_leaves_other_similar_files_apart(tmp_path):
@@ -430,8 +456,8 @@ def test_a_stated_word_is_checked_and_so_is_the_guess_for_the_other_files(tmp_pa
 
 def test_the_report_says_that_similar_files_are_taken_to_be_two_processes(tmp_path):
     save_timed_events(tmp_path, {"mail-1.log": "+x@0 +y@1", "mail-2.log": "x@2 y@3"})
-    assert "`mail-1` and `mail-2` are taken to be two" in str(precede.audit(tmp_path))
-    assert "taken to be two" not in str(precede.audit(tmp_path, field="process=(path)"))
+    assert "taking each file as one process" in precede.audit(tmp_path).json["answer"]
+    assert precede.audit(tmp_path, field="process=(path)").json["restrictions"] == []
 
 
 def test_an_index_after_another_suffix_than_log_may_name_a_process(tmp_path):
@@ -613,6 +639,8 @@ def test_dates_that_fit_both_orders_still_contradict_the_lines(tmp_path):
         (cut(swap(meter(), 0, 2), DAYS), OFFSET, 3),
         (cut(swap(meter(), 0, 2), DAYS), OFFSET | {"order": "lines"}, 12),
         ({"a.csv": meter(), "b.csv": meter()}, OFFSET | {"separate": True}, 0),
+        (cut(clinic(), "{op}.csv") | {"config.json": [{"nodes": "three"}]}, {}, 0),
+        (drop_service(cut(clinic(2), "{service}/{topic}.log")), {}, 3),
     ],
 )
 def test_spark_compares_the_same_readings(spark, tmp_path, monkeypatch, files, options, expected):

@@ -464,7 +464,7 @@ RISING, NO_SENDER = "seq,sender|1,a|2,a", "seq,key|3,a|4,a"
         pytest.param(
             "add the field", [RISING, NO_SENDER], SEQUENCE, [RISING, NO_SENDER.replace("key", "sender")], id="field"
         ),
-        pytest.param("leave this file out if", [RISING, '{"color":"red"}'], SEQUENCE, [RISING], id="no-consumer"),
+        pytest.param("leave this file out if", [RISING, '{"color":"seq"}'], SEQUENCE, [RISING], id="no-consumer"),
     ],
 )
 def test_following_the_advice_on_one_of_two_files(run, advice, texts, options, then):

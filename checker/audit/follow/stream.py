@@ -153,7 +153,7 @@ def decode_lines(chunks: Iterable[bytes], name: str) -> Iterator[list[Line]]:
             characters = codecs.getincrementaldecoder(detect_encoding(head))(CP1252_FALLBACK)
             decoder = io.IncrementalNewlineDecoder(characters, translate=True)
         yield list(split_block(*buffer.add(decoder.decode(chunk))))
-    yield list(split_block(*buffer.add("\n")))
+    yield [line for block in buffer.finish() for line in split_block(*block)]
 
 
 def parse_lines(form: LogFormat, lines: Iterable[Line]) -> Iterator[Entry]:

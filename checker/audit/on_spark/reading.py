@@ -26,8 +26,9 @@ from precede.checker.support.files import CP1252_FALLBACK
 from ..arrays import take_batches
 from ..distributed.datasets import Block, Dataset, Mapper, concatenate, drop_empty_columns, set_columns
 from ..readers import csv_tables, ndjson, parquet_logs
+from ..readers.container_lines import POSSIBLE_PART
 from ..readers.detection import CSV, JSON, NDJSON, SHIVIZ, TRACE
-from ..readers.encodings import Line, split_block
+from ..readers.encodings import Line, is_container_log, split_block
 from ..readers.records import build_events_table
 from ..readers.sources import Log, ReadOptions, read_log, skip_if_unreadable
 from . import spark_readers, splits
@@ -226,8 +227,9 @@ def _use_spark_readers(
             yield group, _parse_rows(rows, group, parser, encode)
     for is_csv, group in texts.items():
         lines = spark_readers.read_lines(spark, group)
-        # Spark reads line by line, so it cannot take CSV in which a quoted cell goes on in the next line.
-        if not is_csv or is_empty(lines.where(F.col("value").rlike(splits.OPEN_CELL))):
+        # Spark reads line by line, so it cannot take a quoted cell of CSV or a container's line that goes on.
+        may_go_on = is_csv or any(is_container_log(log.path) for log in group)
+        if not may_go_on or is_empty(lines.where(F.col("value").rlike(splits.OPEN_CELL if is_csv else POSSIBLE_PART))):
             yield group, _parse_lines(lines.withColumn("value", F.col("value").cast("binary")), group, parser, encode)
 
 

@@ -51,7 +51,7 @@ class Split(NamedTuple):
 
 
 class LineCount(NamedTuple):
-    """The number of line ends in a split. `has_open_cell`: a row of CSV may go on in the next split."""
+    """The number of line ends in a split. `has_open_cell`: a row of CSV or a container's line may go on after it."""
 
     lines: int
     has_open_cell: bool = False
@@ -119,8 +119,18 @@ def count_lines(split: Split) -> LineCount:
             lines += data.count(b"\r") - data.count(b"\r\n")
         lines -= last + data[:1] == b"\r\n"  # one line end in two pieces
         has_quotes, last = has_quotes or b'"' in data, data[-1:]
+    if encodings.is_container_log(split.source):
+        return LineCount(lines, _ends_within_a_line(split))
     has_quoted_cells = split.log.format == CSV and has_quotes
     return LineCount(lines, has_quoted_cells and any(re.search(OPEN_CELL, block) for _, block in read_blocks(split)))
+
+
+def _ends_within_a_line(split: Split) -> bool:
+    """Return whether a split lacks the last part of a container's long line."""
+    buffer = encodings.LineBuffer()
+    for text in _decode(split):
+        buffer.add(text)
+    return bool(buffer.list_unfinished())
 
 
 def number_lines(splits: list[Split], counts: Iterable[LineCount]) -> list[Split]:

@@ -185,9 +185,10 @@ def list_restrictions(result: AuditOutcome) -> list[str]:
 def _list_log_restrictions(result: AuditOutcome) -> list[str]:
     """Return the restrictions that end the headline. Those on the compared pairs stand beside the count of pairs."""
     assumed = describe_missing_resources(result.logs)
+    assumed += result.assumptions if result.exit_code != INCOMPLETE else ()
     if result.exit_code != HOLDS:
         is_overtaking = result.exit_code == VIOLATED and not result.deviation
-        return [SEMANTIC_CAVEAT] if is_overtaking and result.has_semantic_order else assumed
+        return [SEMANTIC_CAVEAT, *assumed] if is_overtaking and result.has_semantic_order else assumed
     clauses = [SPANS_CAVEAT] if has_spans(result) and not _has_only_clocks(result) else []
     if result.separate_logs > 1:  # the files or folders of one table can have any names
         clauses.append(SEPARATE_LOGS_CAVEAT.format(result.separate_logs))

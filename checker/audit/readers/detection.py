@@ -107,6 +107,12 @@ class ReadOptions:
     """Whether the user has said that the logs are separate runs (--separate)."""
     naming: str | None = None
     """How paths name processes, such as "path 2" for --field 'process=(path 2)' (see `process_names`)."""
+    processes: Mapping[str, str] = field(default_factory=dict)
+    """The process that the user has stated for each pattern of files (--process)."""
+    unreadable: dict[LogPath, str] = field(default_factory=dict)
+    """The entry of `doubts` for each file that could not be read."""
+    unrelated: list[str] = field(default_factory=list)
+    """The files that were left out because they mention nothing of the log (see `unrelated_files`)."""
 
     def name(self, path: LogPath) -> str:
         """Return the name of a log in the report."""
@@ -270,7 +276,7 @@ def _add_last_records(form: LogFormat, sample: list[Line], path: LogPath, option
         file.seek(max(0, path.stat().st_size - TAIL_BYTES))
         tail = file.read(TAIL_BYTES).decode(errors="replace").partition("\n")[2].replace("\r", "")
     last_number, _ = sample[-1]
-    lines = [*sample, *encodings.split_block(last_number + 1, tail)]
+    lines = [*sample, *encodings.split_block(last_number + 1, encodings.join_container_lines(tail))]
     layout = _infer_entry_layout(form.parse_lines(lines), options)
     if form.format == TEXT:
         words, reasons = form.layout.words, form.layout.incomplete_reasons
@@ -292,7 +298,11 @@ def _sample_lines(lines: Iterable[Line]) -> list[Line]:
 def _unknown_format_message(path: LogPath, head: str, options: ReadOptions) -> str:
     if "\0" in head[:4096]:
         return f"{path}: a binary file, but not Parquet; unpack an archive, and save a spreadsheet as CSV"
-    number, line = next(encodings.split_block(1, head[:MAX_SAMPLE_LINE_LENGTH]), (1, ""))
+    lines = (line for block in encodings.read_blocks(path) for line in encodings.split_block(*block))
+    number, line = next(lines, (1, ""))
+    if line == encodings.TOO_LONG:
+        return f"{path}:{number}: longer than the limit of {encodings.MAX_LINE_LENGTH // 2**20} MiB for a line"
+    line = line[:MAX_SAMPLE_LINE_LENGTH]
     if "\n" not in head.strip() and csv_tables.find_header([(number, line)], (), options.words):
         return f"{path}:{number}: a header without rows"
     if _lacks_header(head):
@@ -414,7 +424,10 @@ def _detect_text(lines: Sequence[Line], options: ReadOptions, rival: _Fit | None
         return None
     reasons = []
     for at, reason in unread[:1]:
-        reasons.append(f"in line {at:,}, {reason}; mend or remove such lines, or give {_describe_parser(options)}")
+        remedy = f"mend or remove such lines, or give {_describe_parser(options)}"
+        if reason.endswith(text_lines.UNSELECTED):
+            remedy = "give a word of that line to --deliver if it is a record, or else to --other"
+        reasons.append(f"in line {at:,}, {reason}; {remedy}")
     if not records:
         if options.words.is_lenient:
             return None

@@ -14,6 +14,7 @@ from typing import Any
 from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import CP1252_FALLBACK, detect_encoding
+from .container_lines import HEAD_LENGTH, PartJoiner, has_container_lines
 
 BLOCK_SIZE = 8 * 2**20
 MAX_LINE_LENGTH = 16 * 2**20
@@ -60,6 +61,11 @@ def is_splittable(path: LogPath) -> bool:
         head = file.read(2**16)
     has_line_feeds = b"\n" in head or b"\r" not in head  # one export of spans may be longer than the head
     return not name_compression(head) and detect_encoding(head) == "utf-8-sig" and has_line_feeds
+
+
+def is_container_log(path: LogPath) -> bool:
+    """Return whether a file may have lines in several parts (see `container_lines`). Raises EnvironmentProblem."""
+    return has_container_lines(next(read_chunks(path, size=HEAD_LENGTH), ""))
 
 
 def name_compression(head: bytes) -> str | None:
@@ -139,13 +145,28 @@ def read_whole_text(path: LogPath) -> str:
     return "".join(pieces)
 
 
+def join_container_lines(text: str) -> str:
+    """Return a whole text with the long lines of a container joined. All lines keep their numbers."""
+    if not has_container_lines(text):
+        return text
+    buffer = LineBuffer()
+    lines = buffer.add(text.removesuffix("\n") + "\n")[1].split("\n")
+    for number, line in buffer.list_unfinished():
+        lines[number - 1] = line.removesuffix("\n")
+    return "\n".join(lines)
+
+
 class LineBuffer:
-    """Cuts chunks of text at line ends, and never buffers more than `MAX_LINE_LENGTH` characters."""
+    """Cuts chunks of text at line ends, and joins the parts of containers' long lines.
+
+    It never buffers more than `MAX_LINE_LENGTH` characters of a line.
+    """
 
     def __init__(self, first_line: int = 1) -> None:
         self.line = first_line
         self._rest: list[str] = []
         self._length = 0
+        self._parts = PartJoiner(MAX_LINE_LENGTH, TOO_LONG)
 
     def add(self, piece: str) -> Line:
         """Add a chunk. Return the number of the first line that it completes, and all such lines as one string."""
@@ -159,7 +180,15 @@ class LineBuffer:
         self._length += len(piece) - cut
         if self._length <= MAX_LINE_LENGTH:
             self._rest.append(piece[cut:])
-        return number, text
+        return number, self._parts.join(number, text)
+
+    def list_unfinished(self) -> list[Line]:
+        """Return a block for each long line of a container whose last part has not come."""
+        return [(number, f"{line}\n") for number, line in self._parts.list_unfinished()]
+
+    def finish(self) -> list[Line]:
+        """Return the blocks that remain at the end of the text."""
+        return [self.add("\n"), *self.list_unfinished()]
 
 
 def read_blocks(path: LogPath) -> Iterator[Line]:
@@ -171,7 +200,7 @@ def cut_into_blocks(texts: Iterable[str], first_line: int = 1) -> Iterator[Line]
     """Regroup consecutive pieces of text into blocks of whole lines, each with the number of its first line."""
     buffer = LineBuffer(first_line)
     yield from map(buffer.add, texts)
-    yield buffer.add("\n")
+    yield from buffer.finish()
 
 
 def split_block(first: int, block: str) -> Iterator[Line]:

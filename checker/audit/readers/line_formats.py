@@ -41,7 +41,6 @@ _PYTHON_TOKEN = re.compile(r"""'([^']*+)'|"[^"]*+"|None|True|False""")
 _JSON_CONSTANTS = {"None": "null", "True": "true", "False": "false"}
 _TEXT_BEFORE_JSON = re.compile(r'[^{]{0,200}+(?=\{\s*+")')
 
-DOCKER_PART_LENGTH = 2**14
 STANDARD_STREAMS = ("stdout", "stderr")
 """What collectors store under `stream`. That field would otherwise be read as the name of a topic."""
 ENVELOPE_FIELDS = ("log", "message", "line", "msg", "textpayload", "body", "raw")
@@ -53,7 +52,7 @@ LineReader = Callable[[str, Vocabulary], Record | Skipped | None]
 
 def read_entries(read: LineReader, lines: Iterable[Line], words: Vocabulary) -> Iterator[Entry]:
     """Parse each line with `read`, after removing any container name, timestamp and log level."""
-    for number, line in _join_docker_parts(lines):
+    for number, line in lines:
         prefix_fields, rest = ({}, line) if line.startswith("{") else split_logger_prefix(line)
         if words.ignores_payloads and (level := _ALARMING_LEVEL.search(line, 0, len(line) - len(rest))):
             prefix_fields[LEVEL] = level[0]  # for --sequence, it may mark a failed attempt
@@ -64,24 +63,6 @@ def read_entries(read: LineReader, lines: Iterable[Line], words: Vocabulary) -> 
             yield number, prefix_fields | record
         else:
             yield number, record
-
-
-def _join_docker_parts(lines: Iterable[Line]) -> Iterator[Line]:
-    """Join the records into which Docker cuts a line of more than 16 KiB: only the last ends in a line feed."""
-    unfinished: dict[str, list[tuple[Line, str]]] = {}  # for stdout and stderr: each record's line, and its text
-    for number, line in lines:
-        if (unfinished or len(line) > DOCKER_PART_LENGTH) and line.startswith('{"log":'):
-            with suppress(ValueError, RecursionError, KeyError, TypeError, AttributeError):  # then it is not Docker's
-                record = json.loads(line)
-                stream, text = record["stream"], record["log"]
-                if not text.endswith("\n") and len(text.encode()) >= DOCKER_PART_LENGTH:
-                    unfinished.setdefault(stream, []).append(((number, line), text))
-                    continue
-                if earlier := unfinished.pop(stream, None):
-                    yield number, json.dumps(record | {"log": "".join(part for _, part in earlier) + text})
-                    continue
-        yield number, line
-    yield from (line for parts in unfinished.values() for line, _ in parts)
 
 
 def split_logger_prefix(line: str) -> tuple[Record, str]:

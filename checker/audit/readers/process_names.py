@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from itertools import takewhile
 from pathlib import Path, PurePath
 
@@ -24,9 +24,14 @@ _ROTATION_INDEX = re.compile(r"(?<=\.log)\.\d+$")
 
 
 class ProcessNames:
-    """Names the processes of a set of files. A user may state the `naming`: "path", "path N" or "word WORD..."."""
+    """Names the processes of a set of files. A user may state the `naming`: "path", "path N" or "word WORD...".
 
-    def __init__(self, files: Sequence[LogPath], naming: str | None) -> None:
+    `stated` has the process for some patterns of files, which match the end of a path. Raises UsageError for a pattern
+    that matches no file, and for a file with two processes.
+    """
+
+    def __init__(self, files: Sequence[LogPath], naming: str | None, stated: Mapping[str, str] | None = None) -> None:
+        self._stated = _match_files(stated or {}, files)
         self._kind, *self._arguments = (naming or "guess").split()
         paths = {file: to_pure_path(file) for file in files}
         self._endings = Counter(ending for path in paths.values() for ending in _list_endings(path))
@@ -41,13 +46,23 @@ class ProcessNames:
 
     def list_candidates(self, file: LogPath) -> tuple[str, ...]:
         """Return the path names of a file whose process is a guess; none if the user has stated it."""
-        return () if self._kind == "path" or self._has_stated_word(file) else self._path_names[file]
+        return () if self.is_stated(file) else self._path_names[file]
+
+    def is_stated(self, file: LogPath) -> bool:
+        """Return whether the user has said, in any way, how the process of a file is named."""
+        return file in self._stated or self._kind == "path" or self._has_stated_word(file)
+
+    def find_stated(self, file: LogPath) -> str | None:
+        """Return the process that --process gives to a file."""
+        return self._stated.get(file)
 
     def _has_stated_word(self, file: LogPath) -> bool:
         return self._kind == "word" and name_by_first_word(file) in self._arguments
 
     def name(self, file: LogPath, table: str | None) -> str:
         """Return the process of a file. `table` is the folder of its table, if it is a part file."""
+        if file in self._stated:
+            return self._stated[file]
         names = self._path_names[file]
         if self._kind == "path" and self._arguments:
             number = int(self._arguments[0])
@@ -66,13 +81,36 @@ class ProcessNames:
         Kubernetes, for one, writes POD/CONTAINER/0.log.
         """
         *folders, name = next((ending for ending in _list_endings(path) if self._endings[ending] == 1), path.parts)
-        return "/".join([*folders, path.stem]) if folders else _strip_name(name)
+        return "/".join([*folders, PurePath(_strip_rotation(name)).stem]) if folders else _strip_name(name)
 
 
 def name_by_whole_path(file: LogPath, path_names: Sequence[str]) -> str:
     """Return a name that a file shares only with its rotated versions."""
-    name = re.sub(COMPRESSED, "", DATE_IN_NAME.sub("", file.name))
-    return "/".join([*reversed(path_names[1:]), _ROTATION_INDEX.sub("", name)])
+    return "/".join([*reversed(path_names[1:]), _strip_rotation(file.name)])
+
+
+def _strip_rotation(name: str) -> str:
+    return _ROTATION_INDEX.sub("", re.sub(COMPRESSED, "", DATE_IN_NAME.sub("", name)))
+
+
+def _match_files(stated: Mapping[str, str], files: Sequence[LogPath]) -> dict[LogPath, str]:
+    """Return the process of each file that a pattern matches, or that lies in a folder which one matches."""
+    processes: dict[LogPath, str] = {}
+    for pattern, process in stated.items():
+        matching = [file for file in files if _matches(to_pure_path(file), pattern)]
+        if not matching:
+            names = list_some(sorted({file.name for file in files}), 5)
+            raise UsageError(f"--process: {pattern} matches none of the files, such as {names}")
+        for file in matching:
+            if processes.setdefault(file, process) != process:
+                raise UsageError(f"--process gives {file} to both {processes[file]} and {process}")
+    return processes
+
+
+def _matches(path: PurePath, pattern: str) -> bool:
+    if not PurePath(pattern).parts:
+        return False
+    return any(one.match(pattern) for one in (path, path.with_name(_strip_rotation(path.name) or "_"), *path.parents))
 
 
 def name_by_first_word(file: LogPath) -> str:

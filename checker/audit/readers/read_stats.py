@@ -19,6 +19,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.errors import UsageError
 from ..execution import list_distinct
 from ..tables import BROKEN, IGNORED, OTHER, SEND, UNCLEAR, UNUSABLE_BITS, format_option, list_some, shorten
@@ -284,6 +285,8 @@ class LogSurvey:
     stats: list[ReadStats] = field(default_factory=list)
     joined: dict[str, str] = field(default_factory=dict)
     """Maps the execution name of each one-process file to the name that it shares with the other files."""
+    assumption: str | None = None
+    """How paths have named the processes, if the first guess did not fit."""
 
     def count(self, batches: Iterable[pa.RecordBatch]) -> frozenset[int]:
         """Count all `EVENTS` rows, and return the indices of the logs that were only partly understood.
@@ -307,6 +310,17 @@ class LogSurvey:
             raise unknown_field_error("key", key, known)
         self.joined = {} if self.options.together else join_per_process_logs(self.stats)
         return frozenset(stats.log.number for stats in self.stats if any(stats.list_incomplete_reasons()))
+
+    def list_unread_files(self) -> list[LogPath]:
+        """Return the files that keep the audit incomplete because no message was read from them."""
+        unread = list(self.options.unreadable)
+        for stats in self.stats:
+            log = stats.log
+            if not (stats.messages or log.table or log.path in self.options.left_out):
+                is_alone = not (self.options.together or log.form.layout.has_sequence or log.default in self.joined)
+                if any(stats.list_incomplete_reasons()) or (is_alone and log.form.layout.missing):
+                    unread.append(log.path)
+        return unread
 
     def list_incomplete_reasons(self) -> list[str]:
         """Return every reason why these logs cannot support a verdict of "holds", each with advice."""

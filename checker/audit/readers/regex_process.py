@@ -18,7 +18,7 @@ from precede.checker.spark.remote_files import LogPath, RemoteFolder, locate
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.portable import limit_memory
 from precede.checker.support.subprocesses import TimeoutExpired, run_process
-from .encodings import ANSI_COLOUR, read_whole_text
+from .encodings import ANSI_COLOUR, join_container_lines, read_whole_text
 
 MAX_MEMORY = 4 * 2**30
 MAX_UNMATCHED_LENGTH = 2000
@@ -72,7 +72,7 @@ def child() -> None:
     try:
         log = Path(request["path"]) if request["is_local"] else locate(request["path"])
         assert not isinstance(log, RemoteFolder)
-        text = "\n" * request["skip"] + read_whole_text(log).split("\n", request["skip"])[-1]
+        text = "\n" * request["skip"] + join_container_lines(read_whole_text(log)).split("\n", request["skip"])[-1]
         _print_matches(ANSI_COLOUR.sub("", text), request["expression"], request["delimiter"], request["keeps_lines"])
     except MemoryError:
         sys.exit("out of memory while the log was matched")

@@ -83,6 +83,8 @@ class Log:
     """Whether the user has named it, and not in the alphabetical order of a shell's pattern."""
     path_names: tuple[str, ...] = ()
     """If its process is a guess from its path: the names that might do so (see `process_names`)."""
+    is_process_guessed: bool = False
+    """Whether its own path or that of its table names its process, and the user has not said so."""
 
     @property
     def place(self) -> LogPath | StoragePath:
@@ -161,7 +163,7 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
         shared |= _detect_table(name, parts, named, reading)
     written = {file.part.table for file in files if file.part and PART_NAME.match(file.path.name)}
     common = _find_common_folders(files, reading)
-    processes = ProcessNames([file.path for file in files], reading.naming)
+    processes = ProcessNames([file.path for file in files], reading.naming, reading.processes)
     logs: list[Log] = []
     for file in (file for file in files if not file.part or file.path in shared):
         path, table = file.path, file.part.table if file.part else None
@@ -176,17 +178,22 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
             has_no_host = form.parser and not ("process" in form.layout.fields or form.layout.process)
             has_several = len(files) > len(tables.get(table or "", [path]))
             path_names: tuple[str, ...] = ()
-            if has_no_host or ((has_several or reading.naming) and form.layout.missing == ["process"]):
+            is_stated, is_guessed = processes.is_stated(path), False
+            if has_no_host or ((has_several or is_stated or reading.naming) and form.layout.missing == ["process"]):
                 process = detection.escape_name(processes.name(path, table))
-                path_names = () if table else processes.list_candidates(path)
+                path_names, is_guessed = () if table else processes.list_candidates(path), not is_stated
                 form = replace(form, layout=replace(form.layout, process=process))
+            elif processes.find_stated(path) and not form.layout.missing:
+                advice = "--process is for files without one, so leave it out or give --field process="
+                raise UsageError(f"{reading.name(path)} has a field for the process; {advice}")
             is_hidden = file.is_inside and path.name.startswith((".", "_"))
             if is_hidden and form.format != SPANS and len(form.layout.missing) > 1:
                 raise EnvironmentProblem(f"{path}: a hidden file without the fields of events")
             original = reading.fetched.get(path)
             default = reading.together or table or (path.name if names[path.name] == 1 else str(original or path))
             log = Log(path, len(logs), form, detection.escape_name(default), inside=file.is_inside, original=original)
-            logs.append(replace(log, table=table, shares_layout=bool(shared.get(path)), path_names=path_names))
+            log = replace(log, table=table, shares_layout=bool(shared.get(path)))
+            logs.append(replace(log, path_names=path_names, is_process_guessed=is_guessed))
     if not logs:
         raise no_logs_error(reading)
     _require_fields(logs, reading)
@@ -367,7 +374,9 @@ def skip_if_unreadable(path: LogPath, is_inside: bool, options: ReadOptions) -> 
         message = str(problem).replace(str(path), options.name(path))
         is_lost = not (_is_plainly_no_log(path) or isinstance(problem, NoSpansError))
         (options.doubts if is_lost else options.notes).append(f"left out: {message}")
-        if not is_lost:
+        if is_lost:
+            options.unreadable[path] = options.doubts[-1]
+        else:
             options.unread.append(message)
 
 

@@ -7,6 +7,7 @@ learns from the first lines of the log.
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import TypeVar
@@ -23,6 +24,7 @@ from .vocabulary import TEXT_VERBS, Vocabulary
 
 Item = TypeVar("Item")
 MAX_RECORD_LINES = 200
+UNSELECTED = "stands without a word of --deliver or --other"
 _PARSED_VALUE = r"[\w:./-]*\w"
 _FIELD_LINE = re.compile(r"\s+(?:[\"']?[\w.@-]+[\"']?(?:: | ?=)|[}\]])")  # an indented field, or a closing bracket
 _BETWEEN_ITEMS = re.compile(r"(?<=[})\]]),? ?(?=[\w.]*+[{(\[])")
@@ -41,6 +43,8 @@ class TextReader:
     joins_lines: bool = False  # whether some record is on several lines, so that the log cannot be cut at any
     names: frozenset[str] = frozenset()  # those of the fields of the main templates, normalised
     hides_partitions: bool = False  # whether other lines name several partitions or topics that the records lack
+    steps: frozenset[str] = frozenset()
+    """With --deliver: the other wordings that have most positions of the records too, as "Received" may."""
 
     @classmethod
     def learn(cls, lines: Sequence[Line], words: Vocabulary) -> TextReader:
@@ -57,6 +61,7 @@ class TextReader:
             joins_lines=bool(spread) or len({scan.line[0] for scan in scans}) < len(lines),
             names=frozenset(normalise_name(name) for one in records for name in one.fields),
             hides_partitions=_hides_streams(scans, records, words),
+            steps=_find_steps(scans, statements, words),
         )
 
     def read_entries(self, lines: Iterable[Line]) -> Iterator[Entry]:
@@ -65,8 +70,19 @@ class TextReader:
             may_report_failure = statement.wording not in self.templates.harmless
             if skipped is None:
                 yield scan.line[0], ({LEVEL: "warning"} if may_report_failure else {}) | self._build(scan, statement)
+            elif skipped == Skipped() and self._may_be_record(scan, statement):
+                yield scan.line[0], Skipped(f"`{shorten(self.words.sought[0])}` {UNSELECTED}")
             else:
                 yield scan.line[0], Skipped(None, True) if may_report_failure and not skipped.reason else skipped
+
+    def _may_be_record(self, scan: Scan, statement: Statement) -> bool:
+        """Return whether a line has a position, and is passed over only because it lacks the words of --deliver."""
+        name = self.words.sought[0]
+        is_explained = statement.verb and statement.kind in (None, SEND, OTHER)  # None: a confirmation
+        if not self.words.selects_lines or is_explained or statement.wording in self.steps:
+            return False
+        position = scan.get(name) or ""
+        return bool(re.match(rf"(?!-|{_RELEASE})\D*+\d", position) or _explain_unread(scan.line[1], name))
 
     def _build(self, scan: Scan, statement: Statement) -> Record:
         (number, text), fields, templates = scan.line, dict(scan.fields), self.templates
@@ -109,6 +125,20 @@ def has_message(layout: FieldLayout) -> bool:
     """Return whether records have a logger's text: in a field such as `msg`, beside a level or Serilog's time."""
     has_logger = "@t" in layout.examples or any(map(is_level_field, layout.examples))
     return has_logger and any(isinstance(layout.examples.get(name), str) for name in MESSAGE_FIELDS)
+
+
+def is_step(positions: set[str], counted: set[str]) -> bool:
+    """Return whether lines with these positions are another step of the records that have the `counted` ones."""
+    return len(positions) > 1 and 2 * len(positions & counted) > len(counted)
+
+
+def _find_steps(scans: Sequence[Scan], statements: Sequence[Statement], words: Vocabulary) -> frozenset[str]:
+    """Return `TextReader.steps`."""
+    counted, others = {one.message[0] for one in statements if one.message}, defaultdict(set)
+    for scan, statement in zip(scans, statements, strict=True) if words.selects_lines else ():
+        if not statement.message and (position := scan.get(words.sought[0])):
+            others[statement.wording].add(position)
+    return frozenset(wording for wording, positions in others.items() if is_step(positions, counted))
 
 
 def _hides_streams(scans: Sequence[Scan], records: Sequence[Scan], words: Vocabulary) -> bool:

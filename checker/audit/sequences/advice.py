@@ -31,6 +31,7 @@ from .grouping import KEY_MEANINGS, STREAM_MEANINGS, describe_grouping
 from .outcome import SequenceOutcome
 from .positions import rank_positions
 from .rules import GAP, REGRESSION, REPEAT, UNDECIDED, SequenceCounts, SequenceFinding, SequenceRules
+from .runner import lack_an_order
 from .samples import Sample, can_regroup, read_sample
 
 MAX_TRIED_FIELDS = 3
@@ -282,8 +283,8 @@ class _Search:
         """The members of a consumer group share the work, so a repeat from one's log to another's is a fault."""
         outcome, examples = self.outcome, self.base.counts.examples
         crosses_files = any(one.kind == UNDECIDED and one.file != one.other_file for one in examples)
-        has_known_order = outcome.rules.order or any(log.is_unordered for log in outcome.sources)
-        if outcome.verdict != Verdict.INCOMPLETE or has_known_order or not crosses_files:
+        is_futile = outcome.rules.order or lack_an_order(outcome.sources)
+        if outcome.verdict != Verdict.INCOMPLETE or is_futile or not crosses_files:
             return
         if outcome.choice and outcome.counts.has_contrary_times:
             return  # the files overlap in time, so one after the other they would show faults that are none

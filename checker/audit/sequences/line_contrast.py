@@ -9,11 +9,12 @@ from typing import Any
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict
 from ..readers.detection import LogFormat
-from ..readers.fields import LINE, STATEMENT, TEMPLATE, Record
+from ..readers.fields import LINE, STATEMENT, TEMPLATE, Record, to_string
 from ..readers.records import build_events_table
+from ..readers.text_lines import is_step
 from ..readers.text_templates import list_selectors
-from ..readers.vocabulary import TEXT_VERBS
-from ..tables import format_option, shorten
+from ..readers.vocabulary import CONFIRMATIONS, TEXT_VERBS
+from ..tables import SEND, format_option, shorten
 from .check import check_records
 from .extents import group_extents, may_have_gap
 from .outcome import SequenceOutcome
@@ -40,12 +41,15 @@ def describe_templates(outcome: SequenceOutcome, command: str) -> dict[str, Any]
     if len(by_template) == 1 and not outcome.rests_on_templates:
         return None
     templates, items = sorted(by_template, key=lambda one: len(by_template[one]), reverse=True), []
+    field = form.layout.words.sought[0]
+    positions = {one: {to_string(record.get(field)) for _, record in by_template[one]} for one in templates}
     for number, template in enumerate(templates[:MAX_TEMPLATES], 1):
         lines = by_template[template]
         example = " ".join(lines[0][1][LINE].split())
         example = example[:MAX_EXAMPLE_LENGTH] + "..." * (len(example) > MAX_EXAMPLE_LENGTH)
         others = [other for other in templates if other != template]
-        options = _select(template, others, form.layout.words.selects_lines) if lines[1:] and others else None
+        steps = {other for other in others if is_step(positions[other], positions[template])}
+        options = _select(template, others, steps, form.layout.words.selects_lines) if lines[1:] and others else None
         item = {"number": number, "lines": len(lines), "example": example}
         item |= {"alone": _check_alone(lines, form, outcome.rules)}
         items.append(item | {"command": f"{command} {options}" if options else None})
@@ -101,12 +105,24 @@ def _list_words(template: str) -> tuple[list[str], list[str]]:
     return words, words + [value.lower() for value in values if value.isalpha()]
 
 
-def _select(template: str, others: Sequence[str], has_selection: bool) -> str | None:
-    """Return the options that select one template and none of the `others`; None if no words can."""
+def _is_no_record(template: str) -> bool:
+    """Return whether the first known verb of a template tells of a send or a confirmation."""
+    known = (word for word in list_selectors(template.partition(" | ")[0]) if word in {*TEXT_VERBS, *CONFIRMATIONS})
+    verb = next(known, "")
+    return verb in CONFIRMATIONS or TEXT_VERBS.get(verb) == SEND
+
+
+def _select(template: str, others: Sequence[str], steps: set[str], has_selection: bool) -> str | None:
+    """Return the options that select one template and none of the `others`; None if no words can.
+
+    Beside --deliver, only its other `steps`, sends and confirmations need no word of --other.
+    """
     (_, own), rest, options = _list_words(template), list(map(_list_words, others)), []
     if own and not has_selection:  # a further word for --deliver would only add lines
         best = min(own[:MAX_WORDS], key=lambda word: sum(word in selecting for _, selecting in rest))
-        options, rest = [format_option("--deliver", best)], [other for other in rest if best in other[1]]
+        options = [format_option("--deliver", best)]
+        pairs = zip(others, rest, strict=True)
+        rest = [words for other, words in pairs if best in words[1] or not (other in steps or _is_no_record(other))]
     while rest:
         word = next((word for word in rest[0][0] if word not in own), None)
         if word is None or len(options) > MAX_TEMPLATES:

@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from precede.checker.core.trace.values import printable
+from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, append_restrictions, require_evidence
 from ..execution_audit import LOCAL_ENGINE
@@ -24,7 +25,7 @@ from ..problem_codes import NO_ROW_ORDER
 from ..readers.detection import CONSOLE
 from ..readers.failure_fields import has_known_outcomes
 from ..readers.fields import is_partition
-from ..readers.sequence_fields import is_counter, is_log_position
+from ..readers.sequence_fields import UNNAMED_CONSUMER, is_counter, is_log_position
 from ..readers.sources import Log
 from ..readings import Choice
 from ..tables import format_option, list_some, shorten
@@ -56,7 +57,7 @@ UNDECIDED_HINTS = {
     "prefixes": "the positions have several prefixes, which may share one counter; give a --parser that takes only "
     "the number if they do, or also the prefix as (?<channel>...) if each counts alone",
     "statements": "the answer depends on which lines count, and whether they are one stream; choose with --deliver "
-    "WORD or --field text=",
+    "WORD --other WORD or --field text=",
 }
 """The reason for incomplete if findings are undecided, by what the guessed groups join."""
 SELECTED_LINES_HINT = (
@@ -127,7 +128,10 @@ class SequenceOutcome:
     may_miss_fields: bool = False  # whether a field that first appears after the sampled lines may have gone unnoticed
     uses_spark: bool = False
     has_forgotten_positions: bool = False  # with --follow: whether messages have left the window
+    unread_files: Sequence[LogPath] = ()  # those from which no record was read, although they may have some
+    assumptions: Sequence[str] = ()  # the restrictions on the files that were left out
     choice: Choice | None = None  # if the answer depends on how the files belong together
+    is_violated_if_joined: bool = False  # whether the choice's command for one log is known to find a violation
     is_contested: bool = False  # whether that alone stands in the way of a verdict
 
     @property
@@ -259,6 +263,11 @@ class SequenceOutcome:
         """Whether the positions may count through several ordering groups."""
         return self.rules.numbering == "unclear" and self.counts.lanes > 1
 
+    @property
+    def _has_selection(self) -> bool:
+        """Whether --deliver selects the lines of some text."""
+        return any(form.layout.words.selects_lines for form in self.fields.texts.values())
+
     def _list_grouping_reasons(self) -> list[str]:
         """Return the reasons for incomplete if the answer depends on which records share a numbering."""
         rules, counts = self.rules, self.counts
@@ -266,8 +275,7 @@ class SequenceOutcome:
         if "prefixes" in self._open_groupings:
             reasons["prefixes"] = UNDECIDED_HINTS["prefixes"]
         if self.rests_on_templates:
-            has_selection = any(form.layout.words.selects_lines for form in self.fields.texts.values())
-            reasons["statements"] = SELECTED_LINES_HINT if has_selection else UNDECIDED_HINTS["statements"]
+            reasons["statements"] = SELECTED_LINES_HINT if self._has_selection else UNDECIDED_HINTS["statements"]
         if self._is_numbering_unclear and (rules.gaps or "streams" in reasons or not (counts.pairs or rules.key)):
             reasons["streams"] = (
                 f"the answer depends on what `{shorten(rules.field)}` counts; give --field channel= if it counts "
@@ -451,6 +459,8 @@ class SequenceOutcome:
             if cause == "unusable" and (first := counts.first_unusable):
                 location = format_location({"file": self.files[first.file], "line": first.line})
                 remedy = f"`{shorten(first.value)}` ({location}) {explain_unusable(first.value, self.rules.field)}"
+            if cause == "broken" and self._has_selection:
+                remedy = f"give --other a word of those that have a position but are no records, or {remedy}"
             if cause == "untimed" and self.fields.has_parser:
                 remedy = "give (?<time>...) in --parser, or --order lines"
             if left_out[cause]:
@@ -503,7 +513,10 @@ class SequenceOutcome:
         within = "in partition" if self.rules.has_bare_partitions else "in"
         key = None if one.key == one.stream and is_partition(self.rules.key or "") else one.key
         group = [f"{word} {shorten(part)}" for word, part in (("for key", key), (within, one.stream)) if part]
-        return " ".join([shorten(one.consumer), text, *group])
+        consumer = shorten(one.consumer)
+        if self.rules.has_separate_runs and one.consumer.endswith(f"/{UNNAMED_CONSUMER}"):
+            consumer = f"{UNNAMED_CONSUMER} of {shorten(one.consumer.removesuffix(f'/{UNNAMED_CONSUMER}'))}"
+        return " ".join([consumer, text, *group])
 
     def format_totals(self) -> str:
         """Return the number of findings of each kind that is a violation, and of the records."""
@@ -542,6 +555,7 @@ class SequenceOutcome:
     def list_restrictions(self) -> list[str]:
         """Return the clauses of the headline on what the audit has left out or assumed."""
         assumed = describe_missing_resources(self.logs)
+        assumed += self.assumptions if self.verdict != Verdict.INCOMPLETE else ()
         if self.violating_kinds:
             return [*assumed, *self._list_assumptions_of_violation()]
         if self.verdict == Verdict.HOLDS:

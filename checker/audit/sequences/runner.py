@@ -31,6 +31,7 @@ from ..readers.sources import (
     read_spans,
     skip_if_unreadable,
 )
+from ..readers.unrelated_files import describe_unrelated, drop_files_without_sequence
 from ..readings import ask_lines_or_times, ask_names_or_dates, ask_one_or_several
 from ..tables import format_option, shorten
 from .check import check_records
@@ -53,10 +54,9 @@ def audit_sequences(
     cluster: Cluster | None = None,
 ) -> SequenceOutcome:
     """Audit the logs, in this process or on Spark. Raises EnvironmentProblem if a file is unreadable, or UsageError."""
-    logs = arrange_logs(detect_logs(paths, reading), reading, rules.order)
-    untimed = [log for log in logs if log.inside and not (log.table or log.form.layout.sampled_fields("time"))]
-    if rules.order == "lines" and (any(log.is_unordered for log in logs) or differ_in_words(untimed)):
-        rules = rules._replace(order=None)  # a folder does not say in which order the user means its files
+    logs = arrange_logs(drop_files_without_sequence(detect_logs(paths, reading), reading), reading, rules.order)
+    if rules.order == "lines" and lack_an_order(logs):
+        rules = rules._replace(order=None)
 
     def audit(reading: ReadOptions) -> SequenceOutcome:
         # By `default`, each file is a run of its own. But a consumer's log may go on in another file.
@@ -74,7 +74,17 @@ def audit_sequences(
         if apart != Verdict.VIOLATED:
             choice = ask_one_or_several(f"the answer is `violated` together, but `{apart}` apart")
             return replace(outcome, choice=choice, is_contested=True)
+    if outcome.is_violated_if_joined:
+        apart_outcome = audit(replace(reading, separate=True, notes=list(reading.notes), doubts=list(reading.doubts)))
+        if apart_outcome.verdict == Verdict.VIOLATED:
+            return apart_outcome
     return outcome
+
+
+def lack_an_order(logs: Sequence[Log]) -> bool:
+    """Return whether --order lines cannot order these logs: a folder does not say in which order its files are."""
+    untimed = [log for log in logs if log.inside and not (log.table or log.form.layout.sampled_fields("time"))]
+    return any(log.is_unordered for log in logs) or differ_in_words(untimed)
 
 
 def _is_one_series(outcome: SequenceOutcome) -> bool:
@@ -196,7 +206,11 @@ def _check_files(
         return _check_all_readings(survey, rules._replace(is_one_log=True), run_check)
     else:
         joining = {}
-    return replace(outcome, choice=ask_one_or_several("positions go back between them", **joining))
+    outcome = replace(outcome, choice=ask_one_or_several("positions go back between them", **joining))
+    if counts.findings[REGRESSION] and joining.get("order") == "merge":  # one within a file, so apart it may stay
+        joined = _check_all_readings(survey, merging._replace(is_one_log=True), run_check)
+        return replace(outcome, is_violated_if_joined=joined.verdict == Verdict.VIOLATED)
+    return outcome
 
 
 def _may_contradict_dates(logs: Sequence[Log], rules: SequenceRules, reading: ReadOptions) -> bool:
@@ -268,6 +282,8 @@ def build_outcome(survey: LogSurvey, rules: SequenceRules, counts: SequenceCount
         unread_reasons=reasons,
         logs=logs,
         notes=reading.notes,
+        unread_files=survey.list_unread_files(),
+        assumptions=describe_unrelated(reading),
         sources=[stats.log for stats in read],
         grouping=list_grouping_fields(layouts, has_key=bool(rules.key)),
         named_meanings=reading.fields.keys(),

@@ -23,6 +23,7 @@ FILES = (
     "test_audit_compound_keys.py",
     "test_audit_datasets.py",
     "test_audit_distributed.py",
+    "test_audit_container_lines.py",
     "test_audit_file_readings.py",
     "test_audit_late_retries.py",
     "test_audit_logged_clocks.py",
