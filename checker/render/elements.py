@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from precede.checker.core.causal_past import MessageId
 from precede.checker.core.semantics.event_text import DisplayNames
 from precede.checker.core.trace.data import Trace, TraceStep
-from precede.checker.core.trace.lifetimes import hold_intervals, packet_lifetimes, sender_waits
+from precede.checker.core.trace.lifetimes import find_drops, hold_intervals, packet_lifetimes, sender_waits
 from precede.checker.core.trace.signals import name_packet
 from .svg import shorten_name, shorten_names
 
@@ -114,7 +114,11 @@ def find_bars(trace: Trace) -> list[Bar]:
         for life in packet_lifetimes(trace)
         if life.waits_after is not None
     ]
-    bars += [Bar(hold.message, hold.process, hold.since, hold.until, is_held=True) for hold in hold_intervals(trace)]
+    drops = find_drops(trace)
+    for hold in hold_intervals(trace):
+        dropped = drops.get((hold.message, hold.process), 0) - 1
+        until = dropped if hold.until is None and dropped >= hold.since else hold.until
+        bars.append(Bar(hold.message, hold.process, hold.since, until, is_held=True))
     bars += [Bar(hold.message, hold.process, hold.since, hold.until, is_held=False) for hold in sender_waits(trace)]
     return bars
 

@@ -105,7 +105,7 @@ def _find_waits(trace: Trace, ends: dict[int, int]) -> tuple[dict[int, int], dic
 
 
 def hold_intervals(trace: Trace) -> tuple[HoldInterval, ...]:
-    """Return all intervals in which a message is held, by process and time. One ends where the model drops it."""
+    """Return all intervals in which a message is held, by process and time."""
     intervals: list[HoldInterval] = []
     since: dict[Delivery, int] = {}
     for i, step in enumerate(trace.steps):
@@ -113,9 +113,7 @@ def hold_intervals(trace: Trace) -> tuple[HoldInterval, ...]:
             intervals.append(HoldInterval(message, process, since.pop((message, process)), i))
         for held in step.held:
             since.setdefault(held, i)
-    drops = find_drops(trace)
-    for copy, i in since.items():
-        intervals.append(HoldInterval(*copy, i, drops[copy] - 1 if drops.get(copy, 0) > i else None))
+    intervals += [HoldInterval(message, process, i, None) for (message, process), i in since.items()]
     return tuple(sorted(intervals, key=lambda hold: (hold.process, hold.since, hold.message)))
 
 
