@@ -69,7 +69,8 @@ def find_original(model: Model) -> str:
                     return name
     raise UsageError(
         f"--property {PAPER} needs a built-in model, a subclass of one, or a copy of its full file with its `source`: "
-        "the lemmas read that model's variables, and a one-page model has others"
+        "the lemmas read that model's variables, and a one-page model has others. For those of KS and Jang, use "
+        "--property Minimality"
     )
 
 
