@@ -375,6 +375,7 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
     from precede.checker.tlc.cross_check.custom_specs import read_modules
     from precede.checker.tlc.cross_check.dict_forms import DictForms
     from precede.checker.tlc.cross_check.outcome import CrossCheck
+    from precede.checker.tlc.specs.spec_progress import SpecProgress
 
     # Nobody has tested a supplied specification, so all its states are compared, and its default bound is smaller.
     is_supplied = any((options.generate, options.spec, options.write_spec)) or not specs.is_bundled(options.model)
@@ -397,8 +398,8 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
                 raise
             lines = [*refutation.lines(), f"\nTLC was not run: {refusal}"]
             return CrossCheck(specs.Specification(problem, None), lines, refutation=refutation)
-    is_users = options.spec is not None
-    specification = specs.Specification(problem, modules, is_users, DictForms() if is_users else None)
+    file = Path(options.spec) if options.spec else None
+    specification = specs.Specification(problem, modules, file, DictForms() if file else None)
     loaded = problem.calls.loaded
     with specification.active():
         # Refuse what the specification cannot express: a scenario, these bounds and readings, or a property.
@@ -415,7 +416,7 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
         walks = Simulation(options.simulate, depth, options.seed or 0) if options.simulate else None
         run = cross_check.TlcRun(
             problem, specification, options.threads, formulas, options.symmetry, options.coverage, walks,
-            options.time_limit, options.memory_limit, progress, options.jar,
+            options.time_limit, options.memory_limit, SpecProgress(progress) if progress else None, options.jar,
         )  # fmt: skip
         if walks is not None:
             return cross_check.simulate_with_tlc(run)

@@ -101,18 +101,20 @@ def test_ctrl_c_in_the_search_of_precede_ends_the_rest_as_well(java):
 
 
 def test_ctrl_c_in_tlc_ends_the_comparison_of_one_model_too(java, capsys, monkeypatch):
-    """After TLC is interrupted, precede must not start its own search."""
+    """After TLC is interrupted, it must not be started again to compare the states."""
     java(format_messages(STARTED, PROGRESS), "exec sleep 60")
-    monkeypatch.setattr("precede.checker.tlc.cross_check.job.model_check", None)
+    monkeypatch.setattr("precede.checker.tlc.cross_check.job._compare_state_sets", None)
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
-    monkeypatch.setattr(ProgressLine, "__call__", lambda _, seen: seen.states and signal.raise_signal(signal.SIGINT))
+    monkeypatch.setattr(
+        ProgressLine, "update", lambda _, text: "900 states" in text and signal.raise_signal(signal.SIGINT)
+    )
     try:
         assert run(["tlc", "rst", "--sends", "2", "--states"]) == 3
     finally:
         signal.signal(signal.SIGINT, before)
-    assert capsys.readouterr().out == (
-        "incomplete: interrupted; TLC had found 900 states, and precede has not explored any\n"
-    )
+    printed = capsys.readouterr().out
+    assert printed.startswith("incomplete: interrupted; no states were compared\n")
+    assert "distinct states 484 900 not comparable" in " ".join(printed.split())
 
 
 def test_a_model_selects_all_its_runs_in_any_case_as_released():

@@ -63,6 +63,7 @@ VERSION = 2262
 LIVENESS_WITH_SYMMETRY = 2279
 POSTCONDITION_FALSE = 2404
 COVERAGE = (2772, 2773)
+POSSIBLE_UNWITNESSED = 2780
 
 
 class _Violation(NamedTuple):
@@ -73,6 +74,7 @@ class _Violation(NamedTuple):
 
 
 FAILED_ASSERTION = re.compile(r"Assert evaluated to FALSE; the second argument was:\s*(.*)", re.DOTALL)
+UNWITNESSED = re.compile(r"(?:_POSSIBLE predicate|Postcondition) (\w+) .*(?:was never witnessed|is false)", re.DOTALL)
 VIOLATIONS = {
     INVARIANT_VIOLATED_INITIALLY: _Violation("invariant", re.compile(r"Invariant (.+?) is violated by the initial")),
     FORMULA_VIOLATED_INITIALLY: _Violation("step", re.compile(r"Property (.+?) is violated by the initial")),
@@ -80,6 +82,8 @@ VIOLATIONS = {
     DEADLOCK: _Violation("deadlock", re.compile(r"()Deadlock reached")),
     ASSERTION_FAILED: _Violation("assertion", FAILED_ASSERTION),
     POSTCONDITION_FALSE: _Violation("postcondition", re.compile(r"Postcondition (\w+) .*is false")),
+    # Before August 2026, a _POSSIBLE that nothing satisfies is reported as a false postcondition.
+    POSSIBLE_UNWITNESSED: _Violation("postcondition", UNWITNESSED),
     # Once its search has begun, that is how a TLC before April 2026 reports a false postcondition.
     ASSUMPTION_FALSE: _Violation("postcondition", re.compile(r"^()Assumption .* is false")),
     STEP_VIOLATED: _Violation("step", re.compile(r"Action property (.+) is violated")),

@@ -39,6 +39,7 @@ OLD_JAVA_ERROR = "UnsupportedClassVersionError"
 # TLC's exit codes.
 SUCCESS_CODE, FALSE_ASSUMPTION, PARSE_ERROR, CONFIGURATION_ERROR = 0, 10, 150, 151
 VIOLATION_CODES, EVALUATION_ERRORS = (11, 12, 13), (75, 76, 77)
+OTHER_ERROR = 255  # a current TLC also ends so if it cannot evaluate a step
 NORMAL_EXIT_CODES = (SUCCESS_CODE, *VIOLATION_CODES)
 MEGABYTE = 2**20
 UNLIMITED_WALKS = 2**63 - 1
@@ -252,7 +253,8 @@ def diagnose_incomplete(run: TlcProcess) -> str:
         raise SpecificationError(f"TLC cannot parse the specification: {_extract_parse_error(output.free_text)}")
     if code in (CONFIGURATION_ERROR, FALSE_ASSUMPTION):
         raise ConfigurationError(f"TLC refuses the configuration: {_first_message(output.errors)}")
-    if code in EVALUATION_ERRORS or output.kind == "assertion":
+    is_in_step = code == OTHER_ERROR and output.errors and (output.call_stack or output.trace)
+    if code in EVALUATION_ERRORS or is_in_step or output.kind == "assertion":
         is_assertion = output.kind == "assertion"
         cause = f"the assertion {output.violated} failed" if is_assertion else _first_message(output.errors)
         raise ModelError(f"TLC could not evaluate the specification: {cause}")

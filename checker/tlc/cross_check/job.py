@@ -4,13 +4,16 @@ Two independent descriptions of an algorithm that give the same states are good 
 comparison covers verdicts, counts and the sets of states. Counts alone are weak evidence, since most algorithms have
 one state for each history of sends and deliveries, whatever their variables hold. A caller makes a `Specification`, and
 a `TlcRun` for it. `cross_check_with_tlc` then returns a `CrossCheck`.
+
+TLC is by far the slower checker, so its search of the whole bound comes last. By then the states of a small bound are
+compared and reported, and precede knows how many states TLC has to find.
 """
 
 from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cached_property, partial
 from itertools import chain
 from pathlib import Path
 
@@ -27,29 +30,38 @@ from precede.checker.search.explicit.enumeration import collect_packets
 from precede.checker.support.errors import EnvironmentProblem, ModelError, SpecificationError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import select_jar
-from precede.checker.support.stop_reason import INTERRUPTED, is_interrupt, raise_if_interrupted
+from precede.checker.support.progress import counted
+from precede.checker.support.stop_reason import INTERRUPTED, StopReason, is_interrupt, raise_if_interrupted, reason_of
 from precede.checker.support.verdicts import Verdict
 from .. import StateSetComparison, TlcResult, align_vacuity, compare_orbits, compare_results, compare_states, run_tlc
 from ..common.process import OnProgress, Simulation
+from ..specs.spec_progress import SpecProgress
 from .comparison import iter_permutations, read_dump
-from .configuration import PROPERTY_OF
+from .configuration import PROPERTY_OF, select_invariants
 from .custom_specs import COARSER_MARKER, ORDERED_MARKER
 from .first_difference import FirstDifference, find_first_difference
 from .mapping import get_state_mapping
 from .outcome import CrossCheck
-from .report import format_comparison, format_simulation
+from .report import format_comparison, format_simulation, summarize_state_sets
 from .specification import Specification
-from .supplied_checks import examine_module
+from .supplied_checks import examine_module, explain_module_error
 from .transitions import describe_precede_path, describe_tlc_path
 
 COMPARED_SENDS, COMPARED_STATES = 3, 40_000
 """By default, states are compared in the largest bound with at most so many sends and states."""
 SENDS_AFTER_VIOLATION = 2
 """The same if both have found a violation, which should not have to wait for a long comparison."""
+QUICK_STATES, PREVIEW_SENDS = 15_000, 2
+"""A comparison of more states takes too long for a first result, so one with at most so many sends precedes it."""
+BRIEF_SEARCH_STATES = 300_000
+"""precede explores so many states in a second or two. Its search of a larger bound waits for the first result."""
 SEARCH_ERRORS = (ModelError, SpecificationError)
 """A search that goes on beyond a violation may fail, and some states have no counterpart in TLA+."""
 MAX_GRAPH_STATES = 200_000
 """The most states that TLC writes unasked, to locate a disagreement. Each takes a few kilobytes on disk."""
+
+Outcome = tuple[StateSetComparison | None, str | None]
+"""How the states of a bound compare, or else why they were not compared."""
 
 
 @dataclass(frozen=True)
@@ -70,8 +82,23 @@ class TlcRun:
     simulation: Simulation | None
     time_limit: float | None
     memory_limit: int | None
-    on_progress: OnProgress | None
+    display: SpecProgress | None
     jar: str | Path | None = None
+
+    @property
+    def on_progress(self) -> OnProgress | None:
+        """The function that shows the counts of a search."""
+        return self.display.show_counts if self.display else None
+
+    def begin(self, activity: str, total: int | None = None, advice: str = "") -> None:
+        """Show that a phase of this run begins, with its `total` of states if that is known."""
+        if self.display:
+            self.display.begin(f"{activity}, {counted(self.problem.bounds.sends, 'send')}", total, advice)
+
+    def log(self, text: str) -> None:
+        """Print a line of progress that stays."""
+        if self.display:
+            self.display.log(text)
 
     def execute(self, dump: Path | None = None, graph: Path | None = None, judge: bool = True) -> TlcResult:
         """Run TLC. It writes all states into the file `dump` and all steps into `graph`, if these are given. Without
@@ -79,13 +106,14 @@ class TlcRun:
         """
         loaded = self.problem.calls.loaded
         # A module of the user's is examined for anything that would weaken TLC's verdict.
-        is_users = self.specification.is_users
-        examine = partial(examine_module, loaded.name, jar=select_jar(self.jar)) if is_users else None
+        file = self.specification.file
+        examine = partial(examine_module, loaded.name, jar=select_jar(self.jar)) if file else None
+        explain = partial(explain_module_error, loaded.name, file, select_jar(self.jar)) if file else None
         result = run_tlc(
             loaded.name, loaded.readings, self.problem.bounds, self.problem.properties, settings=loaded.settings,
             workers=self.workers, time_limit=self.time_limit, memory=self.memory_limit, on_progress=self.on_progress,
             temporal=self.temporal, symmetry=self.symmetry, coverage=self.coverage, simulate=self.simulation,
-            dump=dump, graph=graph, judge=judge, jar=self.jar, examine=examine,
+            dump=dump, graph=graph, judge=judge, jar=self.jar, examine=examine, explain=explain,
         )  # fmt: skip
         if forms := get_state_mapping(loaded.name).dict_forms:
             states = chain(result.trace, read_dump(dump) if dump and result.complete else ())
@@ -100,16 +128,37 @@ class TlcRun:
         calls = ModelCalls(self.problem.calls.loaded, bounds)
         return replace(self, problem=replace(self.problem, calls=calls, bounds=bounds))
 
-    def shrink(self, sends: int, states: int) -> TlcRun | None:
-        """Return the run for the largest bound within this one that has at most so many sends and states, if any."""
-        largest, limits = None, Limits(states=states, seconds=self.time_limit)
+    def count_states(self, sends: int, states: int) -> dict[int, int]:
+        """Return the number of states for each bound on sends within this run that has at most so many of both."""
+        counts, limits = {}, Limits(states=states, seconds=self.time_limit)
         for count in range(1, min(sends, self.problem.bounds.sends) + 1):
-            run = self.with_sends(count)
-            if stopped := collect_packets(run.problem.calls, run.problem.bounds, limits).stopped:
-                raise_if_interrupted(stopped)
+            problem = self.with_sends(count).problem
+            found = collect_packets(problem.calls, problem.bounds, limits)
+            if found.stopped:
+                raise_if_interrupted(found.stopped)
                 break
-            largest = run
-        return largest
+            counts[count] = found.states
+        return counts
+
+    def search_with_precede(self, states: int | None = None) -> Result:
+        """Let precede check the same: the problem's properties, and its counterpart of each temporal formula."""
+        problem, limits = self.problem, Limits(states=states, seconds=self.time_limit)
+        properties = tuple(dict.fromkeys([*problem.properties, *(PROPERTY_OF[name] for name in self.temporal)]))
+        self.begin("precede")
+        ours = model_check(
+            replace(problem, properties=properties, search=STATE_SEARCH, limits=limits), self.on_progress
+        )
+        return replace(ours, notes=(*ours.notes, *problem.notes))
+
+    def skip(self, reason: str) -> TlcResult:
+        """Return the result of a TLC that was not started."""
+        loaded = self.problem.calls.loaded
+        invariants = select_invariants(loaded.name, self.problem.properties)
+        return TlcResult(
+            loaded.name, dict(loaded.readings), self.problem.bounds, invariants, self.workers, version=None,
+            verdict=Verdict.INCOMPLETE, stopped=reason, violated=None, distinct_states=None, transitions=None,
+            depth=None, queue=None, seconds=0.0, temporal=self.temporal, symmetry=self.symmetry,
+        )  # fmt: skip
 
     def explore_all(self, dump: Path | None = None, graph: Path | None = None) -> TlcResult:
         """Run TLC without invariants, so that it does not stop at a violation."""
@@ -123,30 +172,108 @@ def widen_bounds(bounds: Bounds, found: Result) -> Bounds:
     return replace(bounds, processes=max(bounds.processes, found.bounds.processes), sends=max([bounds.sends, *sends]))
 
 
+class _SmallBounds:
+    """Compares the states of the small bounds of a run, each at most once, and reports each result at once."""
+
+    def __init__(self, run: TlcRun) -> None:
+        self.run = run
+        self.outcomes: dict[int, Outcome] = {}
+        """By the bound on sends."""
+        self.stopped: str | None = None
+        """The interrupt or the limit that has ended a comparison. A larger bound is not begun after that."""
+
+    @cached_property
+    def sizes(self) -> dict[int, int]:
+        """The number of states of each small bound. Raises ModelError."""
+        return self.run.count_states(COMPARED_SENDS, COMPARED_STATES)
+
+    def select(self, sends: int) -> int:
+        """Return the largest small bound with at most so many sends; 0 if there is none."""
+        return max((count for count in self.sizes if count <= sends), default=0)
+
+    def compare_first(self, sends: int, compares_whole: bool) -> None:
+        """Compare the bounds below that of the run: the largest with at most `sends`, unless the whole is compared.
+
+        If that comparison is not quick, a still smaller one precedes it.
+        """
+        whole = self.run.problem.bounds.sends
+        try:
+            regular = whole if compares_whole else self.select(sends)
+            is_quick = self.sizes.get(regular, COMPARED_STATES) <= QUICK_STATES
+            for count in (regular if is_quick else self.select(min(PREVIEW_SENDS, regular - 1)), regular):
+                if 0 < count < whole and not self.stopped:
+                    self.compare(count)
+        except ModelError:  # the search reports it, unless a violation comes first
+            pass
+        except KeyboardInterrupt:
+            self.stopped = INTERRUPTED
+
+    def compare(self, sends: int) -> Outcome:
+        """Return how the states of one of the `sizes` compare."""
+        if sends not in self.outcomes:
+            self.outcomes[sends] = sets, _ = self._explore_and_compare(self.run.with_sends(sends), self.sizes[sends])
+            if sets:
+                advice = f"; --sends {sends} shows the first step that differs" if sets.differ else ""
+                self.run.log(f"with {counted(sends, 'send')}, {summarize_state_sets(sets)}{advice}")
+        return self.outcomes[sends]
+
+    def _explore_and_compare(self, run: TlcRun, total: int) -> Outcome:
+        run.begin("comparing states", total, _advise_fewer_sends(run, total))
+        try:
+            with temporary_folder() as folder:
+                tlc = run.explore_all(dump := Path(folder, "states.dump"))
+                outcome = _compare_state_sets(run, tlc, dump)
+        except SEARCH_ERRORS as error:
+            return None, str(error)
+        if is_interrupt(outcome[1]) or reason_of(tlc.stopped) in (StopReason.INTERRUPT, StopReason.TIME_LIMIT):
+            self.stopped = tlc.stopped or INTERRUPTED
+        return outcome
+
+    @property
+    def largest(self) -> StateSetComparison | None:
+        """The comparison of the largest bound that has one."""
+        return next((sets for _, (sets, _) in sorted(self.outcomes.items(), reverse=True) if sets), None)
+
+
+def _advise_fewer_sends(run: TlcRun, total: int | None) -> str:
+    sends = run.problem.bounds.sends
+    return f"--sends {sends - 1} ends sooner" if sends > 1 and (total is None or total > QUICK_STATES) else ""
+
+
+def _search_with_both(run: TlcRun, small: _SmallBounds, compares_states: bool, dump: Path) -> tuple[Result, TlcResult]:
+    """Run precede, the small comparisons and TLC. Ctrl-C, or a comparison that runs out of time, skips TLC."""
+    ours = run.search_with_precede(BRIEF_SEARCH_STATES)
+    is_quick = compares_states and ours.complete and (ours.distinct_states or 0) <= QUICK_STATES
+    if not is_quick and not is_interrupt(ours.stopped):
+        sends = SENDS_AFTER_VIOLATION if ours.verdict == Verdict.VIOLATED else COMPARED_SENDS
+        small.compare_first(sends, compares_states)
+    if reason_of(ours.stopped) is StopReason.STATE_LIMIT:
+        ours = replace(ours, stopped=small.stopped) if is_interrupt(small.stopped) else run.search_with_precede()
+    if stopped := INTERRUPTED if is_interrupt(ours.stopped) else small.stopped:
+        return ours, run.skip(stopped)
+    # TLC ends at a violation, and with symmetry it keeps fewer states.
+    has_total = ours.complete and ours.verdict != Verdict.VIOLATED and not run.symmetry
+    total = ours.distinct_states if has_total else None
+    run.begin("TLC", total, advice := _advise_fewer_sends(run, total))
+    if small.largest and total and advice:
+        run.log(f"TLC now checks the {total:,} states of {counted(run.problem.bounds.sends, 'send')}; {advice}")
+    is_small = False
+    with suppress(ModelError):  # beyond a violation
+        is_small = not compares_states and run.problem.bounds.sends in small.sizes
+    return ours, run.execute(dump if compares_states or is_small else None)
+
+
 def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: bool) -> CrossCheck:
-    """Let TLC explore the problem, then explore it with precede, and compare. After Ctrl-C precede does not begin.
+    """Explore the problem with precede and with TLC, and compare. After Ctrl-C, return what was compared.
 
     With `compares_states`, the states of the whole bound are compared, and otherwise those of a small one.
     """
-    problem = run.problem
-    is_small = False
-    if not compares_states and problem.bounds.sends <= COMPARED_SENDS:
-        with suppress(ModelError):  # the search reports it, unless a violation comes first
-            is_small = run.shrink(COMPARED_SENDS, COMPARED_STATES) is run
+    problem, small = run.problem, _SmallBounds(run)
     with temporary_folder() as folder:
         dump = Path(folder, "states.dump")
-        tlc = run.execute(dump if compares_states or is_small else None)
-        if is_interrupt(tlc.stopped):
-            found = f"TLC had found {tlc.distinct_states or 0:,} states"
-            line = f"{tlc.verdict}: interrupted; {found}, and precede has not explored any"
-            return CrossCheck(run.specification, [line], tlc)
-        # precede checks the same: the problem's properties, and its counterpart of each temporal formula.
-        properties = tuple(dict.fromkeys([*problem.properties, *(PROPERTY_OF[name] for name in run.temporal)]))
-        limits = Limits(seconds=run.time_limit)
-        ours = model_check(replace(problem, properties=properties, search=STATE_SEARCH, limits=limits), run.on_progress)
-        ours = replace(ours, notes=(*ours.notes, *problem.notes))
-        compare = _compare_state_sets if compares_states else _compare_small_state_sets
-        sets, left_out = compare(run, ours, tlc, dump)
+        ours, tlc = _search_with_both(run, small, compares_states, dump)
+        sets, left_out = _compare_last(run, small, ours, tlc, dump, compares_states)
+    sets = sets or small.largest
     # A generated module says in a comment if it may merge states that Python tells apart. Then the counts may differ.
     texts = (run.specification.modules or {}).values()
     is_coarser = any(COARSER_MARKER in text or ORDERED_MARKER in text for text in texts)
@@ -166,7 +293,8 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
     lines: list[Text | str] = [*format_comparison(ours, tlc, shown), *fit_lines(warning_lines(ours.warnings))]
     if is_coarser and ours.complete and tlc.complete and (ours.distinct_states or 0) > (tlc.distinct_states or 0):
         lines.append("\nprecede counts more states: the order of a dict, and shared objects, do not exist in TLA+")
-    lines += [f"\nthe sets of states were not compared: {left_out}"] if left_out else []
+    if left_out:
+        lines.append(f"\nthe {'states of a larger bound' if sets else 'sets of states'} were not compared: {left_out}")
     if disagree and not difference and sets and sets.bounds != problem.bounds:
         lines.append("no differing step was found; --states searches the whole bound for one")
     return CrossCheck(
@@ -182,43 +310,48 @@ def simulate_with_tlc(run: TlcRun) -> CrossCheck:
     return result
 
 
-def _compare_small_state_sets(
-    run: TlcRun, ours: Result, tlc: TlcResult, dump: Path
-) -> tuple[StateSetComparison | None, str | None]:
-    """Like `_compare_state_sets`, for a bound in which that is quick. `dump` is written if `run` has such a bound."""
-    if not (tlc.complete or tlc.verdict == Verdict.VIOLATED):
-        return None, f"TLC did not explore all: {tlc.stopped}"
-    if is_interrupt(ours.stopped):
-        return None, INTERRUPTED
-    sends = SENDS_AFTER_VIOLATION if ours.verdict == tlc.verdict == Verdict.VIOLATED else COMPARED_SENDS
+def _compare_last(
+    run: TlcRun, small: _SmallBounds, ours: Result, tlc: TlcResult, dump: Path, compares_states: bool
+) -> Outcome:
+    """Return the comparison of states that the result reports: of the whole bound, or of the largest small one."""
+    gap: str | None = None
+    if is_interrupt(ours.stopped) or is_interrupt(tlc.stopped):
+        gap = INTERRUPTED
+    elif not (tlc.complete or tlc.verdict == Verdict.VIOLATED):
+        gap = f"TLC did not explore all: {tlc.stopped}"
+    elif ours.stopped is not None and ours.verdict == Verdict.INCOMPLETE:
+        gap = f"precede did not explore all: {ours.stopped}"
+    if compares_states:
+        return (None, gap) if gap else _compare_state_sets(run, tlc, dump)
+    if gap and not small.outcomes:
+        return None, gap
+    is_violated = ours.verdict == Verdict.VIOLATED and tlc.verdict != Verdict.HOLDS
     try:
-        small = run.shrink(sends, COMPARED_STATES)
-        if small is None:
+        sends = small.select(SENDS_AFTER_VIOLATION if is_violated else COMPARED_SENDS)
+        if not sends:
             return None, f"no bound has a send and at most {COMPARED_STATES:,} states"
-        return _compare_state_sets(
-            small, ours, tlc if small is run and dump.exists() else small.explore_all(dump), dump
-        )
+        if gap and sends not in small.outcomes:
+            return None, gap
+        return _compare_state_sets(run, tlc, dump) if sends == run.problem.bounds.sends else small.compare(sends)
     except SEARCH_ERRORS as error:
         return None, str(error)
     except KeyboardInterrupt:
         return None, INTERRUPTED
 
 
-def _compare_state_sets(
-    run: TlcRun, ours: Result, tlc: TlcResult, dump: Path
-) -> tuple[StateSetComparison | None, str | None]:
+def _compare_state_sets(run: TlcRun, tlc: TlcResult, dump: Path) -> Outcome:
     """Return how all states of the bound compare, whatever the verdicts; or else why they were not compared.
 
     `dump` has the states that TLC wrote. Raises EnvironmentProblem if TLC wrote fewer states than it counted.
     """
-    if ours.stopped is not None and ours.verdict == Verdict.INCOMPLETE:
-        return None, f"precede did not explore all: {ours.stopped}"
     calls, bounds = run.problem.calls, run.problem.bounds
     try:
         if tlc.verdict == Verdict.VIOLATED:  # TLC stopped there, so its dump is partial
+            run.begin("comparing states")
             tlc = run.explore_all(dump)
         if not tlc.complete:
-            return None, f"TLC did not explore all: {tlc.stopped}"
+            return None, INTERRUPTED if is_interrupt(tlc.stopped) else f"TLC did not explore all: {tlc.stopped}"
+        run.begin(f"comparing {tlc.distinct_states:,} states one by one")
         # With symmetry TLC keeps one state of each orbit, which is the set of all its renamings.
         compare_sets = compare_orbits if tlc.symmetry else compare_states
         sets = compare_sets(tlc.model, iter_full_states(calls, bounds), dump, bounds.channel)
@@ -234,8 +367,9 @@ def _locate_difference(run: TlcRun, sets: StateSetComparison) -> tuple[StateSetC
     """Return `sets` with a shortest run to a state that only one side has, and the first step that differs."""
     if sets.bounds is not None and sets.bounds != run.problem.bounds:
         # If the states of the small bound are equal, the difference probably needs more sends.
-        larger = None if sets.differ else run.shrink(run.problem.bounds.sends, MAX_GRAPH_STATES)
-        run = larger or run.with_sends(sets.bounds.sends)
+        larger = {} if sets.differ else run.count_states(run.problem.bounds.sends, MAX_GRAPH_STATES)
+        run = run.with_sends(max(larger, default=sets.bounds.sends))
+    run.begin("looking for the first difference")
     calls, bounds = run.problem.calls, run.problem.bounds
     if sets.unmatched and not sets.common:  # all states differ in a field that only one side has
         return replace(sets, run_ours=(), run_tlc=()), None

@@ -24,11 +24,12 @@ from precede.checker.render.run_report import counterexample_lines
 from precede.checker.search.outcome import CheckOutcome
 from precede.checker.support.errors import DISAGREE, HOLDS, INCOMPLETE, PrecedeError
 from precede.checker.support.formats import TLC, WRITTEN_SPEC
-from precede.checker.support.progress import join_with_and
+from precede.checker.support.progress import counted, join_with_and
+from precede.checker.support.stop_reason import StopReason, reason_of
 from precede.checker.support.verdicts import Verdict, append_restrictions
 from .. import ComparisonRow, StateSetComparison, TlcResult, trace_to_schedule
 from .first_difference import FirstDifference
-from .report import describe_unmatched, format_first_difference
+from .report import describe_unmatched, format_first_difference, summarize_state_sets
 from .specification import Specification, WrittenFiles
 from .unmatched_fields import UnmatchedFields
 
@@ -46,11 +47,10 @@ class Replay(NamedTuple):
 class CrossCheck(JobResult):
     """The results of TLC and of precede, and how they compare. As a Boolean, it is `holds`.
 
-    There are five kinds of outcome. Each sets the fields in its parentheses, and leaves the others of these None:
+    There are four kinds of outcome. Each sets the fields in its parentheses, and leaves the others of these None:
 
-    - *compared*: both have searched (`tlc` and `precede`);
+    - *compared*: both have searched, unless Ctrl-C or a limit came first (`tlc` and `precede`);
     - *simulated*: TLC took random walks (`tlc`);
-    - *interrupted*: Ctrl-C stopped TLC, and precede did not begin (`tlc`);
     - *written*: the specification was only written to files (`written`);
     - *refuted*: no module could be generated, but `precede check` finds a violation (`refutation`).
     """
@@ -131,11 +131,19 @@ class CrossCheck(JobResult):
 
     @property
     def exit_code(self) -> int:
-        """The exit code of `precede check`; 1 if the two disagree, and 3 in place of 0 if a field was not compared."""
+        """The exit code of `precede check`; 1 if the two disagree, and 3 for 0 if the comparison is incomplete."""
         if self._differences:
             return DISAGREE
         codes = (result.exit_code for result in (self.precede, self.tlc, self.refutation) if result is not None)
-        return next(filter(None, codes), INCOMPLETE if self._unmatched else HOLDS)
+        return next(filter(None, codes), INCOMPLETE if self._unmatched or self._stopped else HOLDS)
+
+    @property
+    def _stopped(self) -> str | None:
+        """The interrupt or the limit that has ended one of the two searches, or the comparison of their states."""
+        if self.precede is None or self.tlc is None:
+            return None
+        ends = (self.tlc.stopped, self.precede.stopped, self.states_left_out)
+        return next((end for end in ends if reason_of(end) not in (None, StopReason.OTHER)), None)
 
     @property
     def restrictions(self) -> list[str]:
@@ -147,12 +155,13 @@ class CrossCheck(JobResult):
     def _list_omissions(self) -> list[str]:
         if self.precede is not None:
             return self.precede.restrictions
-        is_generated = self.specification.modules and not self.specification.is_users
+        is_generated = self.specification.modules and not self.specification.file
         return [GENERATED_OMISSIONS] if is_generated and self.exit_code in (HOLDS, INCOMPLETE) else []
 
     def lines(self) -> list[Text | str]:
         """Return what limits the comparison, the first difference, the results, and any disagreement."""
-        limits = [f"cannot be compared: {describe_unmatched(self._unmatched)}"] if self._unmatched else []
+        limits = [self._describe_stop()] if self._stopped and self.exit_code == INCOMPLETE else []
+        limits += [f"cannot be compared: {describe_unmatched(self._unmatched)}"] if self._unmatched else []
         limits += [f"warning: {caveat}" for caveat in (self.tlc.caveats if self.tlc else ())]
         opening = [*fit_lines(limits), Text()] if limits else []
         if self.first_difference:
@@ -161,6 +170,13 @@ class CrossCheck(JobResult):
         if omissions := self._list_omissions():
             closing += fit_lines([append_restrictions("written" if self.written else self.verdict, omissions)])
         return [*opening, *self._format_results(), *closing]
+
+    def _describe_stop(self) -> str:
+        """Return the verdict of a run that ended early, with what it has compared."""
+        sets, compared = self.state_sets, "no states were compared"
+        if sets and sets.bounds:
+            compared = f"with {counted(sets.bounds.sends, 'send')}, {summarize_state_sets(sets)}"
+        return f"incomplete: {self._stopped}; {compared}"
 
     def _conclude(self) -> str:
         """Return the last line for results that do not agree."""
@@ -201,7 +217,7 @@ class CrossCheck(JobResult):
                 files=[str(file) for file in self.written.files],
                 restrictions=self.restrictions,
             )
-        assert self.tlc is not None  # compared, simulated or interrupted
+        assert self.tlc is not None  # compared or simulated
         outcome = None
         with suppress(PrecedeError):  # `trace` raises it: the Python model cannot take TLC's steps
             outcome = self.replay.outcome if self.reports_replay else None

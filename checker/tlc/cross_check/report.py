@@ -122,7 +122,8 @@ def format_side_by_side(ours: Result, tlc: TlcResult) -> list[Text]:
         agreement = {True: "equal", False: "different", None: "not comparable"}[row.equal]
         agreement += ", but see the warning" if row.what == "verdict" and tlc.caveats else ""
         rows.append([row.what, _format_cell(row.ours), _format_cell(row.tlc), agreement])
-    rows.append(["seconds", f"{ours.seconds:.2f}", f"{tlc.seconds:.2f}", "with Java's start"])
+    seconds = [f"{tlc.seconds:.2f}", "with Java's start"] if tlc.seconds else ["", "TLC did not begin"]
+    rows.append(["seconds", f"{ours.seconds:.2f}", *seconds])
     return format_table(rows, right=[1, 2])
 
 
@@ -145,8 +146,8 @@ def format_comparison(ours: Result, tlc: TlcResult, sets: StateSetComparison | N
     return lines if sets is None else [*lines, Text(), *format_state_sets(sets)]
 
 
-def format_state_sets(sets: StateSetComparison) -> list[Text]:
-    """Format the comparison of the two state sets, with the first few states that are in only one."""
+def summarize_state_sets(sets: StateSetComparison) -> str:
+    """Return whether the two state sets are equal, and their counts."""
     unmatched = sets.unmatched
     verdict = "the sets of states differ" if sets.differ else "the same states, one by one"
     if unmatched and not sets.differ:
@@ -154,7 +155,12 @@ def format_state_sets(sets: StateSetComparison) -> list[Text]:
     counts = f"{sets.common:,} in both, {sets.only_ours:,} only in precede, {sets.only_tlc:,} only in TLC"
     if sets.orbits is not None:
         counts += f"; up to the names of processes {sets.orbits:,}, and TLC kept {sets.kept:,}"
-    lines = [Text(f"{verdict}: {counts}")]
+    return f"{verdict}: {counts}"
+
+
+def format_state_sets(sets: StateSetComparison) -> list[Text]:
+    """Format the comparison of the two state sets, with the first few states that are in only one."""
+    unmatched, lines = sets.unmatched, [Text(summarize_state_sets(sets))]
     if sets.bounds is not None:
         lines[:0] = fit_lines([f"states compared for {describe_bounds(sets.bounds)}"])
     if unmatched.left_out:

@@ -14,7 +14,7 @@ from precede.checker.core import tla_specs
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.tla_specs import SPEC_MODULES, require_expressible, require_symmetry
-from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.errors import EnvironmentProblem, PrecedeError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import find_jar, find_java, supports_parallel_liveness
 from precede.checker.support.verdicts import Verdict, require_evidence
@@ -63,6 +63,7 @@ def run_tlc(
     judge: bool = True,
     jar: str | Path | None = None,
     examine: Callable[[str], Findings] | None = None,
+    explain: Callable[[str, TlcProcess], str | None] | None = None,
 ) -> TlcResult:
     """Check the specification of a built-in model with TLC. After a limit or Ctrl-C the result is incomplete.
 
@@ -81,6 +82,7 @@ def run_tlc(
         judge: If False, TLC checks no invariant, not even TypeOK, and so explores the whole bound.
         jar: The TLC to use.
         examine: Gets the text of the configuration after a search that ended, and says what else limits its verdict.
+        explain: Gets that text and the process after an error, and may return a better message for it.
 
     Raises UsageError (no specification for this model, readings and bounds), EnvironmentProblem (Java or the jar is
     missing, TLC crashed, unreadable output), and SpecificationError, ConfigurationError or ModelError (TLC rejected the
@@ -118,7 +120,12 @@ def run_tlc(
         raise EnvironmentProblem(f"TLC could not be run: {error}") from None
     output = process.output
     violated = identify_violated_formula(output, temporal)
-    verdict, stopped = _decide(process, violated, simulate)
+    try:
+        verdict, stopped = _decide(process, violated, simulate)
+    except PrecedeError as error:
+        if explain and (message := explain(cfg, process)):
+            raise type(error)(message) from None
+        raise
     is_whole_search = process.finished and simulate is None
     judges_nothing = is_whole_search and verdict is Verdict.INCOMPLETE  # nothing else makes such a search incomplete
     findings = examine(cfg) if examine and is_whole_search else Findings()

@@ -29,8 +29,8 @@ class Specification(NamedTuple):
 
     problem: Problem
     modules: Mapping[str, str] | None
-    is_users: bool = False
-    """Whether the user supplied the modules, which may then use anything that TLC offers."""
+    file: Path | None = None
+    """The first module's file if the user supplied the modules, which may then use anything that TLC offers."""
     dict_forms: DictForms | None = None
     """For the user's modules: how they represent dicts, as far as the runs of TLC have shown."""
 

@@ -1,7 +1,7 @@
 """Turns the run that TLC prints for a violation into a `TlaTrace`, with its explanation and the details of its steps.
 
-Both need further runs of TLC (`explanation`, `step_probes`). Nothing here changes the verdict: a part that cannot be
-computed is left out, and a note says so.
+Both need further runs of TLC (`explanation`, `step_probes`). A part that cannot be computed is left out, and a note
+says so. Only `PropertyTrue` changes the verdict.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from ..common.process import TlcProcess
 from ..traces.messages import require_usable_hints
 from ..traces.tla_trace import NO_HINTS, Failure, State, TlaTrace, trace_from_output
 from .aliased_states import list_true_states, restore_alias
-from .explanation.passes import INCOMPLETE, NoExplanation, NothingFalse
+from .explanation.passes import INCOMPLETE, NoExplanation, NothingFalse, PropertyTrue
 from .explanation.runner import explain_violation
 from .spec_recheck import repeat_for_assertion
 from .spec_tools import Search, Tools
@@ -39,6 +39,8 @@ class CounterexampleBuilder:
         self.background = background
         self.parse = parse
         self.warn = warn
+        self.rejects_true_runs = True
+        """Whether to raise PropertyTrue for a run that satisfies its property, or only to add a note."""
 
     def build(self, process: TlcProcess, failure: Failure, workers: int) -> TlaTrace | None:
         """Return the counterexample with the action and the messages of each step; None if TLC printed no whole one."""
@@ -105,6 +107,8 @@ class CounterexampleBuilder:
             return explain_violation(self.tools, self.search, self.parse, trace, self.locate_briefly)
         except NoExplanation as reason:
             self.tools.omissions.pop(INCOMPLETE, None)
+            if isinstance(reason, PropertyTrue) and self.rejects_true_runs:
+                raise
             is_doubtful = isinstance(reason, NothingFalse)
             remedy = f". This old TLC may be wrong; {HOW_TO_UPDATE}" if is_doubtful and self.run.jar.is_old else ""
             self.warn(f"there is no explanation of {_name_subject(trace, failure)}: {reason}{remedy}")

@@ -186,6 +186,7 @@ class _DropInSession(Session):
         super().__init__(tools, workspace, background)
         self._wait, self.workers = wait, self.run.workers
         self.has_unchecked_states = "-recover" in self.run.passed.given
+        self.counterexamples.rejects_true_runs = False  # the exit code is TLC's, and the verdict must match it
 
     def search_first(self) -> TlcProcess:
         """Wait for the user's search. Raises EnvironmentProblem if it has no answer, or read other modules."""

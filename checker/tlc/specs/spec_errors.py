@@ -47,10 +47,15 @@ BOILERPLATE = re.compile(
     r"TLC threw an unexpected exception\..*?The exception was a \S+ :? ?"
     r"|Attempted to apply the operator overridden by the Java method .*?but it produced the following error: "
     r"|TLC found an error in the configuration file at line \d+ "
+    r"|\b(?:\w+\.)+(?:\w+\$)?(?:TLCRuntime|Eval|Runtime)Exception: "
 )
+UNPRINTABLE_STATE = "TLC was unable to fingerprint"
+CONSEQUENCE = re.compile(rf"{UNPRINTABLE_STATE}|Failed to recover the \w+ state|This is probably a TLC bug")
+"""What TLC goes on to report after an error in a value that it evaluates only when it stores the state."""
 LINKAGE_ERROR = re.compile(r"java\.lang\.(?:NoClassDefFound|NoSuchMethod|NoSuchField|IncompatibleClassChange)Error")
 """What Java says if a library was compiled for another version of TLC."""
 SYNTAX_ERROR = "***Parse Error***"
+ACTION_IN_TEMPORAL = "has both temporal formula and action as arguments"
 UNARY_MINUS = "-."  # as SANY names it
 UNHANDLED_FORMULA = "cannot handle the temporal formula"
 MAX_MESSAGE = 1000
@@ -73,11 +78,15 @@ def explain_failed_run(process: TlcProcess, workspace: Workspace) -> str:
     return f"a further run of TLC failed ({error.removesuffix('.')})"
 
 
-def explain_parse_error(lines: Sequence[str], workspace: Workspace, jar: Jar) -> str:
-    """Return the first error in the output of the parser SANY."""
+def explain_parse_error(lines: Sequence[str], workspace: Workspace, jar: Jar, *, has_libraries: bool = True) -> str:
+    """Return the first error in the output of the parser SANY. `has_libraries` says that --library can be given."""
     text = "\n".join(lines)
     if missing := MISSING_MODULE.search(text):
-        return _explain_missing_module(missing[1], workspace, jar)
+        name = missing[1]
+        advice = (
+            _advise_on_module(name, workspace, jar) if has_libraries else f"put {name}.tla beside the specification"
+        )
+        return f"{_locate_import(name, workspace)}: the module {name} is missing; {advice}"
     before, is_syntax, after = text.replace("Lexical error", f"{SYNTAX_ERROR}\nLexical error").partition(SYNTAX_ERROR)
     if is_syntax:
         module = (PARSED_FILE.findall(before) or [workspace.root])[-1]
@@ -93,11 +102,28 @@ def explain_parse_error(lines: Sequence[str], workspace: Workspace, jar: Jar) ->
     if causes := _explain_constant_value(errors, place, workspace):
         return f"{place}: {'; '.join(causes)}"
     message = f"{place}: {first}"
+    if ACTION_IN_TEMPORAL in first:
+        message += _advise_on_primed_start(span, workspace)
     if workspace.missing_proof_libraries and "Unknown operator" in first:
         libraries = ", ".join(workspace.missing_proof_libraries)
         message += f" It may come from {libraries}, which is missing: name the library of TLAPS with --library."
     further = [f"Also {where}: {what}" for where, what in dict.fromkeys(others) if (where, what) != (place, first)]
     return " ".join([message, *limit_messages(further, "errors")])
+
+
+def _advise_on_primed_start(span: re.Match[str], workspace: Workspace) -> str:
+    r"""Return the cause if the formula at `span` is like `Init /\ [][Next]_vars`, and Init has a prime; else ""."""
+    code = workspace.read_source(span["module"]).expandtabs()
+    formula = "\n".join(code.split("\n")[int(span["line"]) - 1 :])[int(span["column"]) - 1 :]
+    start = re.match(r"(?:/\\\s*)?(\w+)\s*/\\\s*\[\]", formula)
+    if start is None:
+        return ""
+    for module in workspace.modules:
+        code = workspace.read_source(module)
+        if prime := re.search(rf"^\s*{start[1]}\s*==(?:(?!^\S).)*?(\w+)'", code, re.MULTILINE | re.DOTALL):
+            place = workspace.locate(module, code.count("\n", 0, prime.end()) + 1)
+            return f" {start[1]} has a primed variable at {place}: write {prime[1]} in place of {prime[1]}'."
+    return ""
 
 
 def list_parser_warnings(lines: Sequence[str], workspace: Workspace) -> list[str]:
@@ -155,13 +181,17 @@ def _explain_syntax_error(text: str, module: str, workspace: Workspace, jar: Jar
     return message
 
 
-def _explain_missing_module(name: str, workspace: Workspace, jar: Jar) -> str:
+def _locate_import(name: str, workspace: Workspace) -> str:
     places = (
         workspace.locate(importer, line)
         for importer, module in workspace.modules.items()
         for imported, line in module.list_imports()
         if imported == name
     )
+    return next(places, workspace.locate(workspace.root))
+
+
+def _advise_on_module(name: str, workspace: Workspace, jar: Jar) -> str:
     if name in NEWER_MODULES:
         advice = f"it needs a newer TLC than {jar.version}: {HOW_TO_UPDATE}"
     elif COMMUNITY_MODULES.fullmatch(name):
@@ -177,7 +207,7 @@ def _explain_missing_module(name: str, workspace: Workspace, jar: Jar) -> str:
     if folders := _find_nearby(name, [home] if is_known else [home, home / os.pardir]):
         options = ", or ".join(format_command("--library", folder) for folder in folders[:3])
         advice = f"give {options}; or else {advice}" if is_known else f"give {options}"
-    return f"{next(places, workspace.locate(workspace.root))}: the module {name} is missing; {advice}"
+    return advice
 
 
 def _is_published(module: str) -> bool:
@@ -240,6 +270,8 @@ def explain_evaluation_error(output: TlcOutput, workspace: Workspace, jar: Jar) 
     formula = re.search(r"(?:invariant|property) (\w+)", error)
     # The most precise place that is known: from the call stack, from the message, the formula's definition, the file.
     place = locate_error(output, workspace.locate, workspace.modules.__contains__)
+    stored = next((text for text in output.errors if text.startswith(UNPRINTABLE_STATE)), "")
+    spans = spans or [span for span in SPAN.finditer(stored) if span["module"] in workspace.modules]
     if not place and spans:
         place = workspace.locate(spans[-1]["module"], int(spans[-1]["line"]))
     if not place and formula:

@@ -5,10 +5,12 @@ from __future__ import annotations
 import re
 
 from precede.checker.support.errors import ConfigurationError, MissingDownload, SpecificationError
+from precede.checker.support.java import Jar
 from ..common.output import ASSUMPTION_FALSE, NO_INITIAL_STATE, WRONG_OPTION, TlcOutput
 from ..common.process import PARSE_ERROR, TlcProcess, raise_crash_error
 from ..traces.tla_trace import SPAN, Failure, locate_error
 from . import spec_errors
+from .common_mistakes import explain_mistake
 from .missing_constants import explain_missing_constants, list_missing_constants
 from .spec_setup import SpecSetup
 from .spec_tools import Tools
@@ -40,7 +42,7 @@ def find_failure(
             name = properties[0] if len(properties) == 1 else ""
         if output.kind == "postcondition" and not name and "-postCondition" not in tools.run.passed.given:
             name = next(iter(config.names("POSTCONDITION")), "")  # a TLC that names none takes only one
-        location = _locate_assertion(output, workspace) if output.kind == "assertion" else ""
+        location = locate_assertion(output, workspace) if output.kind == "assertion" else ""
         return Failure(output.kind, name, location)
     if process.stopped or output.out_of_memory or not output.errors or output.codes & NO_INITIAL_STATE_CODES:
         return None
@@ -53,19 +55,26 @@ def find_failure(
             raise ConfigurationError(explain_missing_constants(file, config, workspace))
         message = spec_errors.explain_configuration_error(output, file, setup.original, workspace)
         raise ConfigurationError(setup.restore_expressions(message))
-    message, place = spec_errors.explain_evaluation_error(output, workspace, jar)
     if ASSUMPTION_FALSE not in output.codes:
-        if output.call_stack and (formulas := parse()):
-            calls = spec_errors.describe_calls(output, formulas.tree, workspace)
-            message = f"{message.removesuffix('.')}. {calls}" if calls else message
-        return Failure("error", message, place)
+        return describe_error(output, workspace, jar, parse)
+    _, place = spec_errors.explain_evaluation_error(output, workspace, jar)
     # A module without behaviours is checked only for its assumptions, so there a false one is the result.
     if config.has_behaviours:
         raise ConfigurationError(f"{place}: this assumption is false for the given constants")
     return Failure("assumption", "", place)
 
 
-def _locate_assertion(output: TlcOutput, workspace: Workspace) -> str:
+def describe_error(output: TlcOutput, workspace: Workspace, jar: Jar, parse: Parse) -> Failure:
+    """Return TLC's first evaluation error with its place, and with the definitions that TLC was evaluating."""
+    message, place = spec_errors.explain_evaluation_error(output, workspace, jar)
+    if formulas := parse():
+        message, place = explain_mistake(output, formulas, message, place)
+        calls = spec_errors.describe_calls(output, formulas.tree, workspace)
+        message = f"{message.removesuffix('.')}. {calls}" if calls else message
+    return Failure("error", message, place)
+
+
+def locate_assertion(output: TlcOutput, workspace: Workspace) -> str:
     """Return the place of the failed assertion. That in PlusCal's message may be outdated, and comes second."""
     place = locate_error(output, workspace.locate, workspace.modules.__contains__)
     line = re.search(r"Failure of assertion at line (\d+)", output.violated or "")

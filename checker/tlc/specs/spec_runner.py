@@ -7,14 +7,15 @@ This is `precede tlc FILE.tla`. TLC's own answer is not always enough, so one ch
 - VIEW and SYMMETRY let TLC merge states. That can fake a violation of liveness, or hide any violation (`reductions`),
   so a doubtful result is searched again without them.
 - A false postcondition has no counterexample, so a second search looks for its false part, and for a longest run.
-- A violation that may be wrong, or has no name, is confirmed by `spec_recheck`.
+- A violation that may be wrong, or has no name, is confirmed by `spec_recheck`. A run on which the temporal property
+  turns out to be true makes the result "incomplete".
 - "No error" becomes "holds" only if each formula was really evaluated (`spec_evidence`), and TLC drew no random values
   (`nondeterminism`). Otherwise it is "incomplete".
 
 `spec_failure` reads what each search has found, and `counterexamples` builds the run of a violation.
 
 So that the verdict comes little later than TLC's own, the parser and the PlusCal translator run beside the search, and
-a violation is announced before it is explained.
+a violation of safety is announced before it is explained.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ from .cached_arguments import CACHE_ISSUE, WITHOUT_CACHE, find_stale_argument, m
 from .checked_formulas import REDUCTIONS, CheckedFormulas
 from .checkpoints import Checkpoints
 from .counterexamples import CounterexampleBuilder
-from .explanation.passes import NoExplanation, NothingFalse
+from .explanation.passes import NoExplanation, NothingFalse, PropertyTrue
 from .explanation.postconditions import is_about_depth, repeat_search
 from .explanation.runner import explaining
 from .known_defects import find_defects, repair_defects
@@ -328,6 +329,7 @@ class Session:
                 return self._build_result(process, stopped=self.tools.stopped or f"{doubt}; search without --simulate")
         else:
             verdict = f"error: {failure.location}" if failure.kind == "error" else f"violated: {failure.title}"
+            verdict = f"TLC says {verdict}" if failure.kind == "liveness" else verdict
             self.announce(printable(f"{self.setup.restore_expressions(verdict)}; explaining, which Ctrl-C skips"))
             if failure.kind in ("liveness", "step") and not failure.name:  # TLC has not said which property it is
                 confirmed = confirm_violation(self.tools, self.search, process.output)
@@ -335,11 +337,24 @@ class Session:
                     confirmed = find_violated_property(self.tools, self.search, failure.kind)
         if confirmed:
             failure = failure._replace(name=confirmed.name)
-        if failure.kind != "error" and process.output.trace:  # any other verdict may still change
+        if failure.kind not in ("error", "liveness") and process.output.trace:  # any other verdict may still change
             title = self.setup.restore_expressions(failure.title)
             self.announce_violation("; ".join([title, *self.caveats, *self._advise_on_end(process.output, failure)]))
-        trace = self.build_trace(confirmed.process if confirmed else process, failure)
+        try:
+            trace = self.build_trace(confirmed.process if confirmed else process, failure)
+        except PropertyTrue:
+            return self._build_result(process, stopped=self._describe_false_alarm(failure))
         return self._build_result(process, failure, trace)
+
+    def _describe_false_alarm(self, failure: Failure) -> str:
+        """Return why the result is incomplete if TLC's counterexample satisfies the property, and the remedy."""
+        doubt = f"TLC reports a violation of the {failure.title}, but that is true on the run which TLC gives"
+        if not self.run.jar.is_old:
+            return f"{doubt}, so TLC or precede has a defect; --drop-in shows the run"
+        return (
+            f"{doubt}. This TLC gets some temporal formulas wrong, such as `(w \\in S) ~> P(w)` for a constant S: "
+            f"write `\\A w \\in S : []<>P(w)`, or use another TLC; {HOW_TO_UPDATE}"
+        )
 
     def _conclude_with_longest_run(self, process: TlcProcess, failure: Failure) -> SpecResult | None:
         """Return the result for a false postcondition, or for a property that stands in for one; else None."""
@@ -478,6 +493,7 @@ class Session:
         workspace = self.workspace
         ignored = (*IRRELEVANT_WARNINGS, *NO_INITIAL_STATE_CODES)
         errors = [] if output.codes & NO_INITIAL_STATE_CODES else output.errors
+        errors = errors[:1] + [error for error in errors[1:] if not spec_errors.CONSEQUENCE.match(error)]
         cleaned = [spec_errors.clean_error(error, workspace) for error in errors if not is_call_stack(error)]
         further = [f"TLC also reports: {error}" for error in list(dict.fromkeys(cleaned))[known_errors:]]
         messages = spec_errors.limit_messages(further, "errors")

@@ -5,8 +5,10 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Container, Iterator, Sequence
+from contextlib import suppress
 
 from precede.checker.support.progress import join_with_and
+from ...common.values import TlaParseError, parse_value
 from ...traces.findings import MAX_NAME, Finding, shorten
 from ...traces.tla_trace import State
 from ..pluscal_map import ALGORITHM
@@ -42,7 +44,7 @@ def iter_guard_findings(
     for group in by_guard.values():
         guard = group[0].guard
         cases: NamesByReport = defaultdict(list)
-        for failure in group:
+        for failure in _sort_cases(marks, group):
             named = dict(failure.guard.scope.names) if guard.outcome == FALSE else {}  # their values name the case
             causes = marks.read_causes(failure.mark, states)
             report = tuple(one for one in causes if one.depth != 1 or one.location or one.expression not in named)
@@ -54,6 +56,22 @@ def iter_guard_findings(
             yield from _iter_cases(marks, guard, _merge_single_values(cases), limit)
     if at_other_label:
         yield Finding(outcome=f"the process is at another label for {join_some(at_other_label)}")
+
+
+def _sort_cases(marks: Marks, failures: Sequence[Failure]) -> Sequence[Failure]:
+    r"""Under `\E Q \in SUBSET S`, put the largest sets first. TLC begins with {}, which is furthest from a quorum."""
+    sets = [one for node in failures[0].guard.path[:-1] for one in node.sets]
+    if not any(node.builtin == "SUBSET" for node in marks.formulas.walk(sets)):
+        return failures
+    return sorted(failures, key=lambda one: -sum(map(_count_members, one.mark.case)))
+
+
+def _count_members(value: str) -> int:
+    """Return the size of a set, given as TLC prints it; 0 for any other value."""
+    with suppress(TlaParseError):
+        if isinstance(parsed := parse_value(value), frozenset):
+            return len(parsed)
+    return 0
 
 
 def _name_case(failure: Failure, idle: Container[Action]) -> str:

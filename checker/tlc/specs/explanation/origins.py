@@ -96,6 +96,20 @@ class Origins:
         setters = sorted(dict.fromkeys(filter(None, map(self.find_setter, findings))), key=lambda one: -one[1])
         return [self.cite_setter(*one) for one in setters if not (self._is_translation and one[0] == "pc")]
 
+    def list_missed_updates(self, findings: Sequence[Finding]) -> list[Finding]:
+        """Return the latest assignment to each variable whose value is shown, if that assignment changed nothing.
+
+        For an element such as `x[1]`, only the last step counts: an earlier one is likely to be about another element.
+        """
+        lines, values = [], [one for one in findings if not one.location]
+        for variable in list_shown_variables(self._marks, values):
+            step = max((n for n, one in self._find_executed(variable).items() if not self._keeps(one)), default=0)
+            is_relevant = step == len(self._trace.actions) or self._is_read_whole(variable, values)
+            is_kept = step and not any(self._changes(n, variable) for n in range(step, len(self._trace.states)))
+            if is_kept and is_relevant:
+                lines.append(self.cite_setter(variable, step))
+        return lines[:MAX_SUSPECTS]
+
     def find_last_setter(self, findings: Sequence[Finding]) -> int:
         """Return the latest step that has set a value among some findings; 0 if none is known."""
         return max((step for _, step in filter(None, map(self.find_setter, findings))), default=0)

@@ -34,7 +34,11 @@ class NoExplanation(Exception):
 
 
 class NothingFalse(NoExplanation):
-    """The formula that TLC calls violated is true on the run that it has printed."""
+    """No part of the formula that TLC calls violated is false on the run that it has printed, which may be cut off."""
+
+
+class PropertyTrue(NothingFalse):
+    """Each temporal property that TLC may mean was evaluated on the whole run, and is true. It is no counterexample."""
 
 
 class Pass(NamedTuple):

@@ -22,7 +22,7 @@ from .companions import Callee
 from .dead_ends import adapt_to_log, write_constraints
 from .fairness import Loop, SpecificationWriter
 from .marks import Marks, Scope
-from .passes import NoExplanation, NothingFalse, Pass, Printed, run_passes
+from .passes import NoExplanation, NothingFalse, Pass, Printed, PropertyTrue, run_passes
 from .reasons import Steps, read_history
 from .relevance import Relevance
 from .sites import write_if, write_sequence
@@ -86,12 +86,13 @@ def explain_liveness(tools: Tools, probe: Search, marks: Marks, trace: TlaTrace)
     if not printed["property"]:
         return Explanation(), steps
     evaluation = Evaluation(marks, trace, printed["property"], printed["values in property"])
-    false = (one for one, _ in properties if not evaluation.evaluate(one)[0].value)
+    false = [one for one, _ in properties if not evaluation.evaluate(one)[0].value]
     formula = next(
         (one for one in false if trace.loop is not None or evaluation.evaluate(one)[0].horizon <= last), None
     )
     if formula is None:
-        raise NothingFalse("precede found no false part of it on this run")
+        is_true = not false and len(properties) == len(_list_suspects(marks, trace))
+        raise (PropertyTrue if is_true else NothingFalse)("precede found no false part of it on this run")
     findings = evaluation.explain(formula)
     if evaluation.evaluate(formula)[0].horizon < len(trace.states):  # neither the loop nor fairness has a part in it
         reason = compose(findings, [], steps.origins.list_setters(findings))
@@ -151,10 +152,16 @@ def _mark_successor(marks: Marks, action: str) -> str:
     return write_sequence(action, marks.write(SUCCESSOR, Scope(), f"<<{values}>>"))
 
 
+def _list_suspects(marks: Marks, trace: TlaTrace) -> Sequence[str]:
+    """Return the name of the violated property; or of all, if TLC has not said which it is."""
+    names = marks.formulas.config.names("PROPERTY")
+    return [trace.failure.name] if trace.failure and trace.failure.name in names else names
+
+
 def _write_properties(marks: Marks, trace: TlaTrace) -> list[Written]:
-    """Return the violated property; or all, if TLC has not said which it is. Raises NoExplanation."""
-    names, properties = marks.formulas.config.names("PROPERTY"), []
-    for name in [trace.failure.name] if trace.failure and trace.failure.name in names else names:
+    """Return those of the suspected properties that precede can evaluate. Raises NoExplanation if there is none."""
+    properties = []
+    for name in _list_suspects(marks, trace):
         if callee := marks.companions.find_named(name):
             with suppress(UnsupportedFormula):
                 properties.append(PropertyWriter(marks).write_property(callee, name))

@@ -46,7 +46,8 @@ def build_reason(findings: Sequence[Finding], nearest: Sequence[Finding], origin
     # The last step made the formula false. If no value names that step, it changed a value that names none.
     if not is_choice and all(one.step != last for one in false):
         setters = origins.list_last_updates([one for one in shown if one.step is None], only_changes=True) + setters
-    return [*abridge(whole, limit, noun, beside=setters[:MAX_ASSIGNMENTS]), *setters[:MAX_ASSIGNMENTS]]
+    cited = [*setters[:MAX_ASSIGNMENTS], *(() if is_choice else origins.list_missed_updates(shown))]
+    return [*abridge(whole, limit, noun, beside=cited), *cited]
 
 
 def add_explanation(trace: TlaTrace, explanation: Explanation, steps: Steps) -> TlaTrace:

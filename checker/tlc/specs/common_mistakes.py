@@ -1,0 +1,63 @@
+"""Names the cause of those evaluation errors for which TLC's own words mislead, or give no line."""
+
+from __future__ import annotations
+
+import re
+
+from precede.checker.support.progress import join_with_and
+from ..common.output import TlcOutput
+from ..traces.tla_trace import STACK_ENTRY
+from .checked_formulas import BEHAVIOUR, CheckedFormulas
+
+UNDEFINED = re.compile(r"In evaluation, the identifier (\w+) is either undefined or not an operator")
+UNION = re.compile(r"Attempted to enumerate S \\cup T when S: (.*) and T: (.*) are not both enumerable")
+KINDS = {
+    "a record": re.compile(r"\[\w+ \|->"),
+    "a sequence": re.compile("<<"),
+    "a function": re.compile(r"\(.* :> "),
+    "a string": re.compile('"'),
+    "a number": re.compile(r"-?\d+$"),
+}
+"""How TLC's text of a value begins, for values that are no sets."""
+NO_SETS = ("$RcdConstructor", "$Tuple", "$FcnConstructor", "$Except", "StringNode", "NumeralNode")
+"""The expressions whose value is never a set."""
+SETS = ("$SetEnumerate", "$SetOfAll", "$SubsetOf", "$SetOfRcds")
+"""Those whose value always is one."""
+
+
+def explain_mistake(output: TlcOutput, formulas: CheckedFormulas, message: str, place: str) -> tuple[str, str]:
+    """Return a better `message` and `place` for TLC's first error, or else the same."""
+    if (undefined := UNDEFINED.match(message)) and undefined[1] in formulas.tree.variables:
+        return _explain_undefined(undefined[1], output, formulas) or message, place
+    if union := UNION.match(message):
+        kinds = [next((kind for kind in KINDS if KINDS[kind].match(value)), "a set") for value in union.groups()]
+        if kinds != ["a set", "a set"]:  # else one of them is infinite, as TLC says
+            message = f"this takes the union of {kinds[0]} and {kinds[1]}, {union[1]} \\cup {union[2]}"
+            message += "; to add one element e to a set S, write S \\cup {e}"
+            places = [place] if place.rpartition(":")[2][:1].isdigit() else _locate_unions(formulas) or [place]
+            others = f" (or the union at {join_with_and(places[1:])} does)" if places[1:] else ""
+            return message + others, places[0]
+    return message, place
+
+
+def _explain_undefined(variable: str, output: TlcOutput, formulas: CheckedFormulas) -> str | None:
+    """Return why a variable has no value where TLC reads it; None if TLC has not said where that is."""
+    stack = STACK_ENTRY.findall(output.call_stack)
+    if not stack:
+        return None
+    line, column, module = stack[-1]
+    primes = (node.span for node in formulas.walk(formulas.checked) if node.builtin in ("'", "UNCHANGED"))
+    is_primed = any(span.module == module and span.contains(int(line), int(column)) for span in primes)
+    if is_primed and not output.initial_states and not output.trace:  # TLC has not got as far as a step
+        return f"the initial predicate has a primed variable: write {variable} in place of {variable}'"
+    name = f"{variable}'" if is_primed else variable
+    return f"{name} is read before it has a value; TLC takes conjuncts in their order, and needs `{name} = ...` first"
+
+
+def _locate_unions(formulas: CheckedFormulas) -> list[str]:
+    """Return the places of the unions with an operand that is no set; else of those with one that may be none."""
+    unions = [node for node in formulas.walk(formulas.roots(*BEHAVIOUR)) if node.builtin == "\\union"]
+    operands = [(union, formulas.unfold(operand)) for union in unions for operand in union.operands]
+    certain = [union for union, operand in operands if (operand.builtin or operand.tag) in NO_SETS]
+    likely = [union for union in unions if not any(one.builtin in SETS for one in union.operands)]
+    return list(dict.fromkeys(map(formulas.locate, certain or likely or unions)))
