@@ -47,6 +47,12 @@ class TestOrder:
         assert run(["tlc", "rst", "--sends", "2"]) == 3
         assert capsys.readouterr().out.startswith("incomplete: interrupted; with 1 send, the same states")
 
+    def test_an_interrupt_between_two_phases_loses_nothing(self, monkeypatch, capsys):
+        monkeypatch.setattr(job, "COMPARED_SENDS", 1)
+        monkeypatch.setattr(job, "_check_whole_bound", lambda *_: signal.default_int_handler(signal.SIGINT, None))
+        assert run(["tlc", "rst", "--sends", "2", "--json", "-"]) == 3
+        assert json.loads(capsys.readouterr().out)["state_sets"]["common"] == 25
+
     def test_a_difference_survives_an_interrupt(self, interrupt_the_whole_bound, monkeypatch, capsys):
         mutate_specification(monkeypatch, "RST", "[DELIV EXCEPT ![j][i] = @ + 1]", "[DELIV EXCEPT ![j][i] = @ + 2]")
         assert run(["tlc", "rst", "--sends", "2"]) == 1

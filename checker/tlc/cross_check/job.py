@@ -251,6 +251,14 @@ def _search_with_both(run: TlcRun, small: _SmallBounds, compares_states: bool, d
         ours = replace(ours, stopped=small.stopped) if is_interrupt(small.stopped) else run.search_with_precede()
     if stopped := INTERRUPTED if is_interrupt(ours.stopped) else small.stopped:
         return ours, run.skip(stopped)
+    try:
+        return ours, _check_whole_bound(run, small, ours, compares_states, dump)
+    except KeyboardInterrupt:  # while Java was not running
+        return ours, run.skip(INTERRUPTED)
+
+
+def _check_whole_bound(run: TlcRun, small: _SmallBounds, ours: Result, compares_states: bool, dump: Path) -> TlcResult:
+    """Run TLC with its invariants. It writes its states into `dump` if they are to be compared."""
     # TLC ends at a violation, and with symmetry it keeps fewer states.
     has_total = ours.complete and ours.verdict != Verdict.VIOLATED and not run.symmetry
     total = ours.distinct_states if has_total else None
@@ -260,7 +268,7 @@ def _search_with_both(run: TlcRun, small: _SmallBounds, compares_states: bool, d
     is_small = False
     with suppress(ModelError):  # beyond a violation
         is_small = not compares_states and run.problem.bounds.sends in small.sizes
-    return ours, run.execute(dump if compares_states or is_small else None)
+    return run.execute(dump if compares_states or is_small else None)
 
 
 def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: bool) -> CrossCheck:

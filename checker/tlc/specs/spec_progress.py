@@ -30,7 +30,8 @@ class SpecProgress:
         self._print_line = print_line
         self._printed: str | None = None
         self._line, self._heading = line, "TLC"
-        self._started, self._next_log = time.monotonic(), FIRST_LOG_SECONDS
+        self._started = time.monotonic()
+        self._next_log: float = FIRST_LOG_SECONDS
         self._phase, self._advice = "TLC", ""
         self._total: int | None = None
         self._first: Progress | None = None
