@@ -414,9 +414,11 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
             require_symmetry(loaded.name, loaded.readings, problem.bounds, loaded.settings, formulas)
         depth = options.depth or DEFAULT_DEPTH
         walks = Simulation(options.simulate, depth, options.seed or 0) if options.simulate else None
+        display = SpecProgress(progress) if isinstance(progress, ProgressLine) else None
         run = cross_check.TlcRun(
             problem, specification, options.threads, formulas, options.symmetry, options.coverage, walks,
-            options.time_limit, options.memory_limit, SpecProgress(progress) if progress else None, options.jar,
+            options.time_limit, options.memory_limit, display.show_counts if display else progress, options.jar,
+            display,
         )  # fmt: skip
         if walks is not None:
             return cross_check.simulate_with_tlc(run)

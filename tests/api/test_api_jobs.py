@@ -188,14 +188,18 @@ def test_two_threads_cross_check_with_different_specifications():
 
 @needs_java
 def test_a_signal_ends_tlc_and_then_reaches_the_callers_handler():
+    def terminate_tlc(progress):
+        if not progress.engine:  # precede's own search comes first
+            signal.raise_signal(signal.SIGTERM)
+
     received = []
     before = signal.signal(signal.SIGTERM, lambda number, frame: received.append(number))
     try:
         with forward_signals():
-            result = run_cross_check(TlcOptions(model="rst"), lambda progress: signal.raise_signal(signal.SIGTERM))
+            result = run_cross_check(TlcOptions(model="rst"), terminate_tlc)
     finally:
         signal.signal(signal.SIGTERM, before)
-    assert (received, result.exit_code, result.precede) == ([signal.SIGTERM], 3, None)
+    assert (received, result.exit_code, result.tlc.stopped) == ([signal.SIGTERM], 3, "interrupted")
 
 
 def test_the_functions_import_neither_click_nor_spark():

@@ -82,13 +82,10 @@ class TlcRun:
     simulation: Simulation | None
     time_limit: float | None
     memory_limit: int | None
-    display: SpecProgress | None
+    on_progress: OnProgress | None
     jar: str | Path | None = None
-
-    @property
-    def on_progress(self) -> OnProgress | None:
-        """The function that shows the counts of a search."""
-        return self.display.show_counts if self.display else None
+    display: SpecProgress | None = None
+    """Gets the phases of a cross-check, and its early results."""
 
     def begin(self, activity: str, total: int | None = None, advice: str = "") -> None:
         """Show that a phase of this run begins, with its `total` of states if that is known."""
