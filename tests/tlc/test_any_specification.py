@@ -54,7 +54,7 @@ def test_a_violation_with_overrides_leaves_only_the_requested_files(capsys):
             "format",
             "version",
             *filter(str.isidentifier, format.fields),
-        } - {"action_variables", "processes", "lacks_end", "deepest_states"}
+        } - {"action_variables", "processes", "lacks_end", "deepest_states", "possible", "example"}
 
 
 ALGORITHM = "(* --algorithm A { variable x = 0; {\nup: x := x + 1;\ntest: assert x = 0; } } *)\n"
