@@ -248,7 +248,7 @@ class CheckOptions(LimitOptions, ProblemOptions):
     runs: int | None = option(
         None,
         "With --search directed or --strict: the most random runs to try.  "
-        f"[default: {DEFAULT_RUNS}; with --strict, up to 250]",
+        f"[default: {DEFAULT_RUNS}; with --strict, up to 200]",
         Integer(1),
         "N",
         section=Section.SEARCH,

@@ -61,7 +61,7 @@ class LargerBound(NamedTuple):
 
 
 MORE_SENDS = LargerBound(processes=3, sends=12, runs=50, max_steps=4_000)
-MORE_PROCESSES = LargerBound(processes=5, sends=8, runs=200, max_steps=8_000)
+MORE_PROCESSES = LargerBound(processes=5, sends=8, runs=150, max_steps=8_000)
 
 
 @dataclass

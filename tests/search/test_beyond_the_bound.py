@@ -108,11 +108,11 @@ def test_a_wrong_model_that_holds_gets_a_failing_run_and_the_command_for_it(mode
 def test_a_right_model_gets_one_line(model, in_folder):
     result = check(model, workers=1)
     assert (list_samples(result), result.beyond["failure"]) == (
-        [(3, 12, 50), (4, 3, 24), (5, 4, 120), (5, 8, 200)],
+        [(3, 12, 50), (4, 3, 24), (5, 4, 120), (5, 8, 150)],
         None,
     )
     assert result.lines()[-1] == (
-        "also tried every chain of up to 4 hops, and 250 random runs with up to 12 sends or 5 processes: none fails"
+        "also tried every chain of up to 4 hops, and 200 random runs with up to 12 sends or 5 processes: none fails"
     )
 
 
@@ -133,7 +133,7 @@ def test_the_verdict_is_printed_before_anything_is_sampled(in_folder, monkeypatc
 def test_no_fixed_number_is_exceeded():
     assert check(ShortStamp).beyond["failure"]["processes"] == 4
     assert list_samples(check(ShortStamp, processes=3)) == list_samples(check(DeclaresThree)) == [(3, 12, 50)]
-    assert list_samples(check(Overflows, sends_per_process=1)) == [(4, 3, 24), (5, 4, 120), (5, 5, 200)]
+    assert list_samples(check(Overflows, sends_per_process=1)) == [(4, 3, 24), (5, 4, 120), (5, 5, 150)]
     assert check(Overflows, sends=4).beyond is None and check("bss").beyond is None
 
 
