@@ -47,9 +47,10 @@ def write(path, wrap, form, offsets, letter="a"):
 @pytest.mark.parametrize(("wrap", "letter"), [(cri, "a"), (docker, "a"), (docker, "語")])
 def test_a_long_record_counts(tmp_path, monkeypatch, wrap, letter, form):
     monkeypatch.setattr(encodings, "BLOCK_SIZE", 20_000)
-    healthy = precede.audit(write(tmp_path / "ok", wrap, form, range(10, 18), letter), sequence="offset").json
+    options = {"sequence": "offset", "deliver": "processed"}  # the verb and the offset are in different parts
+    healthy = precede.audit(write(tmp_path / "ok", wrap, form, range(10, 18), letter), **options).json
     assert (healthy["exit_code"], healthy["records"]) == (0, 8)
-    faulty = precede.audit(write(tmp_path / "bad", wrap, form, [10, 11, 12, 14, 13, 15], letter), sequence="offset")
+    faulty = precede.audit(write(tmp_path / "bad", wrap, form, [10, 11, 12, 14, 13, 15], letter), **options)
     assert [(one["value"], one["line"]) for one in faulty.json["findings"]] == [("13", 8)]
 
 

@@ -138,6 +138,11 @@ def test_the_user_can_say_which_files_are_one_process(tmp_path, files):
     assert "till had seen" in precede.audit(tmp_path, process={"till": files}).json["answer"]
 
 
+def test_stated_files_overrule_a_field_that_the_user_disowns(tmp_path):
+    write(tmp_path, shop(True), "{service}.log")
+    assert "desk had seen" in precede.audit(tmp_path, process="desk=till.log", field="process=").json["answer"]
+
+
 @pytest.mark.parametrize(
     ("options", "without", "message"),
     [
