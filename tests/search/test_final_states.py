@@ -138,7 +138,8 @@ def test_a_violation_is_explained_and_replays(search):
     model = f"{CASES}/drops.py:Evicts"
     result = check(model, processes=2, sends=3, property=drained, search=search)
     assert (result.exit_code, len(result.trace.steps)) == (12, 6) and replay(result.trace, model).same
-    assert "at the end of this run" in result and "Why drained is false" in result and "].buffer" in result
+    assert "at the end of this run" in result and "Why drained is false" in result
+    assert "It read these fields: buffer process 1 [" in " ".join(str(result).split())
 
 
 def test_it_is_sampled_beyond_the_bound():
