@@ -222,6 +222,31 @@ def test_a_line_with_a_position_is_not_passed_over_without_a_word(tmp_path):
     options = {"sequence": "offset", "deliver": "processed"}
     assert precede.audit(log, **options).exit_code == 0
     log.write_text("\n".join([*lines, "Replayed offset=3\n"]))
-    assert "in line 11, `offset` stands without a word of --deliver" in precede.audit(log, **options).json["answer"]
+    assert "line 11 has no word of --deliver or --other" in precede.audit(log, **options).json["answer"]
     assert precede.audit(log, other="replayed", **options).exit_code == 0
     assert precede.audit(log, sequence="offset", deliver="processed,replayed", field="text=").exit_code == 12
+
+
+@pytest.mark.parametrize(
+    ("before", "line", "code"),
+    [
+        (10, "Seeking to offset 10 for partition 0", 0),
+        (15, "Consumer lag partition=0 offset=14", 0),
+        (11, "High watermark partition=0 offset=15", 0),
+        (11, "High watermark partition=0 offset=99", 0),
+        (15, "Skipping duplicate partition=0 offset=11", 0),
+        (14, "Skipping tombstone partition=0 offset=13", 0),
+        (15, "GET /orders?limit=50&offset=0 200", 0),
+        (15, "ERROR Giving up partition=0 offset=13", 0),
+        (15, "Handled partition=0 offset=13", 3),
+        (15, "Applied from retry queue partition=0 offset=13", 3),
+        (11, "Handled partition=0 offset=13", 3),
+    ],
+)
+def test_a_line_that_deliver_passes_over_matters_only_if_it_is_new_and_out_of_order(tmp_path, before, line, code):
+    lines = [f"Processed partition=1 offset={n}" for n in range(10, 17)]
+    for n in (10, 11, 12, 14, 15, 16):
+        lines += [line] * (n == before) + [f"Processed partition=0 offset={n}"]
+    (log := tmp_path / "app.log").write_text("\n".join(lines) + "\n")
+    result = precede.audit(log, sequence="offset", deliver="processed")
+    assert (result.exit_code, result.json["records"]) == (code, 13)

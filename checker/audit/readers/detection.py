@@ -425,8 +425,6 @@ def _detect_text(lines: Sequence[Line], options: ReadOptions, rival: _Fit | None
     reasons = []
     for at, reason in unread[:1]:
         remedy = f"mend or remove such lines, or give {_describe_parser(options)}"
-        if reason.endswith(text_lines.UNSELECTED):
-            remedy = "give a word of that line to --deliver if it is a record, or else to --other"
         reasons.append(f"in line {at:,}, {reason}; {remedy}")
     if not records:
         if options.words.is_lenient:

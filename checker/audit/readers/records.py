@@ -57,6 +57,7 @@ class Skipped(NamedTuple):
 
     reason: str | None = None
     may_report_failure: bool = False  # only with --sequence
+    unselected: Record | None = None  # the record that the line would be if it had a word of --deliver
 
 
 Entry = tuple[int, Record | Skipped]
@@ -94,18 +95,35 @@ def build_events_table(entries: Iterable[Entry], layout: FieldLayout, file: int,
     parts = [EVENTS.empty_table()]
     for batch in take_batches(entries, BATCH_SIZE):
         records = [record for _, record in batch if isinstance(record, dict)]
-        # The key may have a second meaning, such as the destination. That comes later, and so decides the conversion.
-        meanings = sorted(layout.fields, key=lambda meaning: meaning != "key")
-        columns: dict[str, pa.Array] = {}
-        for meaning in meanings:
-            for name in layout.fields[meaning]:
-                columns[name] = to_arrow_array([record.get(name) for record in records], meaning)
         lines = [line for line, record in batch if isinstance(record, dict)]
-        parts.append(normalise_table(pa.table(columns), lines, file, default, layout))
+        parts.append(normalise_table(_tabulate(records, layout), lines, file, default, layout))
         skipped = [(line, one) for line, one in batch if isinstance(one, Skipped)]
-        if skipped:
-            parts.append(_build_skipped_rows(skipped, file, default))
+        if plain := [(line, one) for line, one in skipped if not one.unselected]:
+            parts.append(_build_skipped_rows(plain, file, default))
+        if unselected := [(line, one) for line, one in skipped if one.unselected]:
+            parts.append(_build_unselected_rows(unselected, layout, file, default))
     return pa.concat_tables(parts)
+
+
+def _tabulate(records: list[Record], layout: FieldLayout) -> pa.Table:
+    """Return a column for each field of the layout."""
+    # The key may have a second meaning, such as the destination. That comes later, and so decides the conversion.
+    meanings = sorted(layout.fields, key=lambda meaning: meaning != "key")
+    columns: dict[str, pa.Array] = {}
+    for meaning in meanings:
+        for name in layout.fields[meaning]:
+            columns[name] = to_arrow_array([record.get(name) for record in records], meaning)
+    return pa.table(columns)
+
+
+def _build_unselected_rows(lines: list[tuple[int, Skipped]], layout: FieldLayout, file: int, default: str) -> pa.Table:
+    """Return the rows of ignored lines that keep their fields, for `sequences.unselected`."""
+    fields = _tabulate([one.unselected or {} for _, one in lines], layout)
+    rows = normalise_table(fields, [line for line, _ in lines], file, default, layout)
+    ignored = _build_skipped_rows(lines, file, default)
+    for name in ("kind", "unusable"):
+        rows = rows.set_column(EVENTS.get_field_index(name), EVENTS.field(name), ignored[name])
+    return rows
 
 
 def _build_skipped_rows(lines: list[tuple[int, Skipped]], file: int, default: str) -> pa.Table:

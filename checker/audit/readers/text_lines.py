@@ -24,7 +24,6 @@ from .vocabulary import TEXT_VERBS, Vocabulary
 
 Item = TypeVar("Item")
 MAX_RECORD_LINES = 200
-UNSELECTED = "stands without a word of --deliver or --other"
 _PARSED_VALUE = r"[\w:./-]*\w"
 _FIELD_LINE = re.compile(r"\s+(?:[\"']?[\w.@-]+[\"']?(?:: | ?=)|[}\]])")  # an indented field, or a closing bracket
 _BETWEEN_ITEMS = re.compile(r"(?<=[})\]]),? ?(?=[\w.]*+[{(\[])")
@@ -70,19 +69,19 @@ class TextReader:
             may_report_failure = statement.wording not in self.templates.harmless
             if skipped is None:
                 yield scan.line[0], ({LEVEL: "warning"} if may_report_failure else {}) | self._build(scan, statement)
-            elif skipped == Skipped() and self._may_be_record(scan, statement):
-                yield scan.line[0], Skipped(f"`{shorten(self.words.sought[0])}` {UNSELECTED}")
+            elif skipped.reason:
+                yield scan.line[0], skipped
             else:
-                yield scan.line[0], Skipped(None, True) if may_report_failure and not skipped.reason else skipped
+                record = self._build(scan, statement) if self._may_be_record(scan, statement) else None
+                yield scan.line[0], Skipped(None, may_report_failure or skipped.may_report_failure, record)
 
     def _may_be_record(self, scan: Scan, statement: Statement) -> bool:
         """Return whether a line has a position, and is passed over only because it lacks the words of --deliver."""
-        name = self.words.sought[0]
         is_explained = statement.verb and statement.kind in (None, SEND, OTHER)  # None: a confirmation
-        if not self.words.selects_lines or is_explained or statement.wording in self.steps:
+        is_selected = not self.words.selects_lines or statement.verb in self.words.custom
+        if is_selected or is_explained or statement.wording in self.steps:
             return False
-        position = scan.get(name) or ""
-        return bool(re.match(rf"(?!-|{_RELEASE})\D*+\d", position) or _explain_unread(scan.line[1], name))
+        return bool(re.match(rf"(?!-|{_RELEASE})\D*+\d", scan.get(self.words.sought[0]) or ""))
 
     def _build(self, scan: Scan, statement: Statement) -> Record:
         (number, text), fields, templates = scan.line, dict(scan.fields), self.templates

@@ -264,7 +264,7 @@ class SequenceOutcome:
         return self.rules.numbering == "unclear" and self.counts.lanes > 1
 
     @property
-    def _has_selection(self) -> bool:
+    def has_selection(self) -> bool:
         """Whether --deliver selects the lines of some text."""
         return any(form.layout.words.selects_lines for form in self.fields.texts.values())
 
@@ -275,7 +275,7 @@ class SequenceOutcome:
         if "prefixes" in self._open_groupings:
             reasons["prefixes"] = UNDECIDED_HINTS["prefixes"]
         if self.rests_on_templates:
-            reasons["statements"] = SELECTED_LINES_HINT if self._has_selection else UNDECIDED_HINTS["statements"]
+            reasons["statements"] = SELECTED_LINES_HINT if self.has_selection else UNDECIDED_HINTS["statements"]
         if self._is_numbering_unclear and (rules.gaps or "streams" in reasons or not (counts.pairs or rules.key)):
             reasons["streams"] = (
                 f"the answer depends on what `{shorten(rules.field)}` counts; give --field channel= if it counts "
@@ -459,8 +459,6 @@ class SequenceOutcome:
             if cause == "unusable" and (first := counts.first_unusable):
                 location = format_location({"file": self.files[first.file], "line": first.line})
                 remedy = f"`{shorten(first.value)}` ({location}) {explain_unusable(first.value, self.rules.field)}"
-            if cause == "broken" and self._has_selection:
-                remedy = f"give --other a word of those that have a position but are no records, or {remedy}"
             if cause == "untimed" and self.fields.has_parser:
                 remedy = "give (?<time>...) in --parser, or --order lines"
             if left_out[cause]:

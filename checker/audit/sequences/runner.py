@@ -12,6 +12,8 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+import pyarrow as pa
+
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
 from precede.checker.support.verdicts import Verdict
 from ..on_spark.cluster import Cluster
@@ -41,9 +43,10 @@ from .mixed_logs import list_field_reasons, share_stream_fields
 from .outcome import SequenceOutcome
 from .records import HOUR, list_delivering_processes, note_guesses, select_records
 from .rules import GAP, REGRESSION, SequenceCounts, SequenceRules
+from .unselected import explain_hidden_record
 
 MAX_SEARCHED_BYTES = 2**28
-"""The greatest total size of logs that are searched for late fields. That is done in one process."""
+"""The greatest total size of logs that one process searches for late fields, and beside Spark for hidden records."""
 
 
 def audit_sequences(
@@ -160,7 +163,10 @@ def check_logs(
 
         engine = f"Spark on {cluster.address}"
         with open_sequence_check(survey, cluster, progress) as check_on_spark:
-            return replace(_check_files(survey, rules, check_on_spark), engine=engine, uses_spark=True)
+            outcome = replace(_check_files(survey, rules, check_on_spark), engine=engine, uses_spark=True)
+        if _may_hide_records(outcome) and sum(log.path.stat().st_size for log in survey.logs) <= MAX_SEARCHED_BYTES:
+            return _seek_hidden_record(outcome, read_all(read_spans(list(survey.logs), reading), reading, progress))
+        return outcome
     survey.logs = read_spans(list(survey.logs), reading)
     events = read_all(survey.logs, reading, progress)
     survey.count(events.select(STATS_COLUMNS).to_batches())
@@ -172,7 +178,19 @@ def check_logs(
         counts.left_out.update(left_out)
         return counts
 
-    return _check_files(survey, rules, check)
+    outcome = _check_files(survey, rules, check)
+    return _seek_hidden_record(outcome, events) if _may_hide_records(outcome) else outcome
+
+
+def _may_hide_records(outcome: SequenceOutcome) -> bool:
+    """Return whether the audit holds for the lines that --deliver selects."""
+    return outcome.has_selection and outcome.verdict == Verdict.HOLDS
+
+
+def _seek_hidden_record(outcome: SequenceOutcome, events: pa.Table) -> SequenceOutcome:
+    """Make the outcome incomplete if a line that was not selected would be out of order."""
+    reason = explain_hidden_record(events, outcome.rules, outcome.files)
+    return replace(outcome, unread_reasons=[*outcome.unread_reasons, reason]) if reason else outcome
 
 
 def _check_files(
