@@ -19,12 +19,7 @@ from precede.checker.core.trace.values import Value as Encoded
 from precede.checker.core.trace.values import printable, unwrap_list
 from precede.checker.support.errors import PrecedeError, UsageError
 from precede.checker.tlc.common.values import Function, Value, function, record
-from precede.checker.tlc.cross_check.configuration import (
-    NO_DEADLOCK_CHECK,
-    format_configuration,
-    require_specification,
-    select_invariants,
-)
+from precede.checker.tlc.cross_check.configuration import format_configuration, require_specification, select_invariants
 from precede.checker.tlc.cross_check.trace_encoding import FlatRun, ValueWriter, format_substitutions
 from precede.checker.tlc.cross_check.trace_validation import generate_trace_module
 from .states import GlobalState, global_states
@@ -62,7 +57,7 @@ def _trace_spec_module(trace: Trace, module: str) -> tuple[str, str]:
     invariants = select_invariants(trace.model, [trace.violation.property] if trace.violation else [])
     cfg = format_configuration(loaded.name, loaded.readings, trace.bounds, invariants, settings=loaded.settings)
     cfg = cfg.replace("SPECIFICATION Spec", f"SPECIFICATION {PREFIX}Spec") + format_substitutions(loaded.name, PREFIX)
-    return _add_header(trace, text), cfg + NO_DEADLOCK_CHECK
+    return _add_header(trace, text), cfg
 
 
 def explain_missing_invariant(trace: Trace, has_specification: bool) -> str | None:

@@ -134,17 +134,21 @@ def generate_trace_module(
     equal = " /\\ ".join(f"{name}' = {prefix}States[{prefix}Taken + 2].{name}" for name in tla_states[0])
     first = " /\\ ".join(f"{name} = {prefix}States[1].{name}" for name in tla_states[0])
     definition = f"{prefix}States == <<\n{listed}>>"
-    step = f"{prefix}Taken + 1 \\in 1..{len(tla_states) - 1} /\\ Next /\\ {equal}"
+    last = len(tla_states) - 1
+    step = f"{prefix}Taken + 1 \\in 1..{last} /\\ Next /\\ {equal} /\\ {prefix}Taken' = {prefix}Taken + 1"
+    # The run stutters at its end, which TLC would else call a deadlock. The bundled TLC refuses CHECK_DEADLOCK.
+    end = f"{prefix}Taken = {last} /\\ UNCHANGED <<{prefix}Taken, vars>>"
     return _format_module(
-        module, writer, sends, f"Init /\\ {first}", step, states=definition, name=module_name, prefix=prefix
-    )
+        module, writer, sends, f"Init /\\ {first}", f"({step}) \\/ ({end})", states=definition, name=module_name,
+        prefix=prefix,
+    )  # fmt: skip
 
 
 def _generate_step_module(module: str, before: TlaState, sends: Value) -> str:
     """Generate a module that takes every step of the specification from the state `before`."""
     writer = ValueWriter(MODULE)
     values = " /\\ ".join(f"{name} = {writer.format(value)}" for name, value in before.items())
-    return _format_module(module, writer, sends, values, f"{MODULE}Taken = 0 /\\ Next")
+    return _format_module(module, writer, sends, values, f"{MODULE}Taken = 0 /\\ Next /\\ {MODULE}Taken' = 1")
 
 
 def _format_module(
@@ -154,14 +158,15 @@ def _format_module(
     """Return the text of a module that extends the specification `module` and counts its steps.
 
     `states` is a further definition, and `init` and `next` are the initial predicate and the action, all as TLA+ text.
-    `sends` is the set of the run's messages. `writer` has the definitions that these texts refer to.
+    The action must count the step. `sends` is the set of the run's messages. `writer` has the definitions that these
+    texts refer to.
     """
     sent = writer.format(sends)
     return "\n".join([
         f"---- MODULE {name} ----", f"EXTENDS {module}", f"VARIABLE {prefix}Taken", *writer.lines, states,
         f"{prefix}Sends == {sent}", FLAT_OPERATORS.format(prefix),
         f"{prefix}Init == {prefix}Taken = 0 /\\ {init}",
-        f"{prefix}Next == {next} /\\ {prefix}Taken' = {prefix}Taken + 1",
+        f"{prefix}Next == {next}",
         f"{prefix}Spec == {prefix}Init /\\ [][{prefix}Next]_<<{prefix}Taken, vars>>", "====", "",
     ])  # fmt: skip
 

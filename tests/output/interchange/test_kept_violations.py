@@ -4,6 +4,7 @@ import json
 import re
 import runpy
 import shutil
+from dataclasses import replace
 from pathlib import Path
 
 import itf_py
@@ -11,6 +12,7 @@ import pytest
 
 from precede import check
 from precede.checker.cli import run
+from precede.checker.core.trace import write_trace
 from precede.checker.output.interchange.from_itf import trace_from_precede_itf
 from precede.checker.output.interchange.itf import name_fields, to_itf
 from precede.checker.render.figures import draw_figure
@@ -58,6 +60,15 @@ def test_tlc_finds_the_violation_without_an_option(tmp_path, capsys, name, invar
     assert run(["trace", "export", str(REFUTATIONS / f"{name}.json"), "-o", str(tmp_path / "order.tla")]) == 0
     assert run(["tlc", str(tmp_path / "order.tla")]) == 12
     assert f"violated: invariant {invariant}" in capsys.readouterr().out
+
+
+@pytest.mark.external
+@needs_java
+def test_the_end_of_a_run_is_no_deadlock(tmp_path):
+    trace = replace(refutation_trace("C-B-1-RST-1b"), violation=None)
+    write_trace(trace, tmp_path / "run.json")
+    assert run(["trace", "export", str(tmp_path / "run.json"), "-o", str(tmp_path / "Run.tla")]) == 0
+    assert run(["tlc", str(tmp_path / "Run.tla")]) == 0
 
 
 def test_a_module_of_the_user_is_not_overwritten(tmp_path, capsys):
