@@ -40,6 +40,32 @@ def test_the_page_says_why_without_the_model_and_fits_a_phone(opened, stuck):
         assert text(browser, ".outcome").startswith("violated: Delivery") and not overflows(browser, ".scroll")
 
 
+FORGETFUL = """
+from precede.models import Model, Packet, Step
+
+class Forgetful(Model):
+    direct = False
+    load = "broadcast"
+    def start(self, me, processes):
+        return {"busy": False}
+    def send(self, state, message):
+        packets = [] if state["busy"] else [Packet(message.sender, d, message, 0) for d in message.dests]
+        return Step({"busy": True}, packets)
+    def receive(self, state, packet):
+        return Step(state, delivered=[packet.message])
+"""
+
+
+@pytest.mark.slow
+def test_a_message_that_its_sender_drops_does_not_wait_and_the_last_step_is_not_blamed(opened, tmp_path):
+    (tmp_path / "forgetful.py").write_text(FORGETFUL)
+    trace = check(str(tmp_path / "forgetful.py"), processes=2, sends=2).trace
+    assert trace.steps[-1].delivered  # the ring is on a correct delivery
+    page = text(opened(trace), "main")
+    assert "has not left its sender, process" in page and "waits" not in page
+    assert "where the violation shows" in page and "where it goes wrong" not in page
+
+
 def test_a_step_that_receives_and_replies_draws_the_receipt_first(opened):
     request = '[mtype |-> "AppendEntriesRequest", msource |-> "s1", mdest |-> "s2"]'
     response = '[mtype |-> "AppendEntriesResponse", msource |-> "s2", mdest |-> "s1"]'

@@ -298,7 +298,7 @@ def test_signals_have_kinds_and_a_message_that_waits_at_its_sender_has_a_reason(
     browser = opened(build_document(stored("IB-1a"), ahead=0, with_source=False), fragment="#step=8")
     assert text(browser, "h1") == "Patel-Kshemkalyani (reconstructed): isolated buffers"
     assert text(browser, ".reason") == (
-        "2.1 waits at its sender, process 2. Every message before it has been delivered, and the permit(t=2) from "
+        "2.1 has not left its sender, process 2. Every message before it has been delivered, and the permit(t=2) from "
         "process 3 to process 2 has not been received yet."
     )
     assert len(find(browser, ".canvas .wait")) == 1 and "signal" not in text(browser, "main")

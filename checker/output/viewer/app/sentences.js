@@ -129,18 +129,18 @@ function inTransit(run, step) {
   return run.packets.filter(({ sent, received, lost }) => sent <= step && (received ?? lost ?? Infinity) > step);
 }
 
-// Like `whyItWaits`, for a message that has not left its sender.
+// Like `whyItWaits`, for a message that has not left its sender. That may have dropped it, so it is not said to wait.
 export function whyItIsWithheld(run, step, message) {
   const { process } = run.sends.get(message);
-  const waits = words`${named(run, message)} waits at its sender, ${run.who(process)}`;
-  if (!run.isCausal) return words`${waits}.${signalsAbout(run, step, message)}`;
+  const unsent = words`${named(run, message)} has not left its sender, ${run.who(process)}`;
+  if (!run.isCausal) return words`${unsent}.${signalsAbout(run, step, message)}`;
   const open = run.before(message).flatMap((other) => run.sends.get(other).dests.filter((at) => !run.isDelivered(other, at, step)).map((at) => [other, at]));
-  if (open.length) return words`${waits}; ${named(run, open.at(-1)[0])}, which came before it, has not been delivered at ${run.who(open.at(-1)[1])} yet.`;
+  if (open.length) return words`${unsent}; ${named(run, open.at(-1)[0])}, which came before it, has not been delivered at ${run.who(open.at(-1)[1])} yet.`;
   const flying = inTransit(run, step);
   const news = flying.find((packet) => packet.to === process && !packet.message) ?? flying.find((packet) => !packet.message);
   const why = news ? words`, and ${news.kind && "the "}${withContents(run, news)} from ${run.who(news.sender)} to ${run.who(news.to)} has not been received yet`
     : ", and no control message is on its way";
-  return words`${waits}. Every message before it has been delivered${why}.`;
+  return words`${unsent}. Every message before it has been delivered${why}.`;
 }
 
 function hasArrived(packet, step) {
