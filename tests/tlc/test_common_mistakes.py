@@ -47,6 +47,11 @@ class TestFalseAlarms:
         printed = capsys.readouterr().out
         assert printed.startswith("incomplete: ") and "violated" not in printed
 
+    def test_a_false_alarm_does_not_hide_a_property_that_the_run_violates(self, capsys):
+        properties = ["--property", "Leads", "--property", "Twice", "--property", "Everyone"]
+        assert run(["tlc", "Workers.tla", *properties, "--jar", str(BUNDLED)]) == 13
+        assert capsys.readouterr().out.startswith("violated: temporal property Everyone")
+
     def test_the_advised_formula_holds(self):
         assert precede.tlc("Workers.tla", property=r"\A w \in Correct : []<>(w \in done)", jar=BUNDLED).holds
 

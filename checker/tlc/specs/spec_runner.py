@@ -343,8 +343,23 @@ class Session:
         try:
             trace = self.build_trace(confirmed.process if confirmed else process, failure)
         except PropertyTrue:
-            return self._build_result(process, stopped=self._describe_false_alarm(failure))
+            return self._conclude_after_false_alarm(process, failure)
         return self._build_result(process, failure, trace)
+
+    def _conclude_after_false_alarm(self, process: TlcProcess, failure: Failure) -> SpecResult:
+        """Return the violation of another property on the states of TLC's run; if there is none, "incomplete"."""
+        search, rejected = self.search.copy(), failure.name
+        while rejected and (others := [name for name in search.config.names("PROPERTY") if name != rejected]):
+            search.config.replace("PROPERTY", others)
+            confirmed = confirm_violation(self.tools, search, process.output)
+            if confirmed is None:
+                break
+            other = failure._replace(name=confirmed.name)
+            try:
+                return self._build_result(process, other, self.build_trace(confirmed.process, other))
+            except PropertyTrue:
+                rejected = confirmed.name
+        return self._build_result(process, stopped=self._describe_false_alarm(failure))
 
     def _describe_false_alarm(self, failure: Failure) -> str:
         """Return why the result is incomplete if TLC's counterexample satisfies the property, and the remedy."""
