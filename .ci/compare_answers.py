@@ -43,6 +43,7 @@ INCIDENTAL_FIELDS = {"tool", "file", "machine"}
 REMARKS = {"stopped", "note"}
 """Fields with text for people, in which null says that there is nothing to remark."""
 ONE_SLIP = "check tests/cases/check/asymmetric.py:OneSlip --symmetry --engine states"
+NO_ROW = "prove tests/cases/prove/unproved/norow.py:NoRow --seeds 1 --sends 2"
 PROGRAMS = "tests/cases/promise"
 """The folder of the Python programs, `run_*.py`, and of their modules. They print no text for people."""
 EXACT_FIELDS = {"exit code", "standard output"}
@@ -52,6 +53,8 @@ CORRECTED = {
     ("5302a803", f"python {PROGRAMS}/run_setting.py"): "it ignored the setting, and so missed the violation",
     ("5302a803", f"python {PROGRAMS}/run_patch.py"): "it ignored the patch, and so missed the violation",
     ("5302a803", f"python {PROGRAMS}/run_collect.py"): "the property wrote into a copy of the caller's module",
+    ("2bb22f6c", NO_ROW): "its remedy blamed the variable DELIV and its line, which are not the obstacle",
+    ("5302a803", NO_ROW): "its remedy blamed the variable DELIV and its line, which are not the obstacle",
 }
 """The wrong results of releases, by commit and command, each with what was wrong. Only these may break the promise."""
 
@@ -107,6 +110,7 @@ OTHER_COMMANDS = (
     "prove bss --seeds 1",
     "prove rst --seeds 1",
     "prove rst --reading RST-1b",
+    NO_ROW,
     "prove C-KS-L1 --seeds 1",
     "tlc rst --sends 2",
     "tlc tests/released/0.5-f77ba0f7/Chat.tla --invariant InOrder",

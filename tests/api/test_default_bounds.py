@@ -52,9 +52,10 @@ def never_shrinks(before, after):
 
 
 @pytest.mark.slow
-def test_a_property_of_steps_is_refused_before_the_model_and_the_long_runs():
+def test_a_property_that_the_long_runs_cannot_evaluate_is_left_out_of_them():
     theorem = prove(f"{REFUSED}:Vectors", property=never_shrinks, sends=1)
-    assert (theorem.exit_code, theorem.long_runs) == (150, None) and "never_shrinks is a " in theorem.outside["what"]
+    assert theorem.exit_code == 150 and list(theorem.long_runs["evaluated"]) == ["CausalOrder"]
+    assert "never_shrinks is a " in theorem.outside["what"]
 
 
 @pytest.mark.slow

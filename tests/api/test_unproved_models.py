@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from precede import check, prove
+from precede.checker.cli import run
 from precede.checker.core.trace import read_trace
 from precede.checker.core.trace.replay import replay
 from precede.checker.prover.invariants import theorem as prover
@@ -39,7 +40,7 @@ def without_later_searches(monkeypatch):
     monkeypatch.setattr(Searches, "find_counterexample", lambda _: None)
 
 
-@pytest.mark.usefixtures("without_proof")
+@pytest.mark.usefixtures("without_later_searches")
 @pytest.mark.parametrize(("name", "exit_code", "processes", "steps", "quoted"), [
     ("Resync", 12, 2, 16, "t > s[k] + 13"),  # 15 sends, and the last one arrives
     ("StepByFive", 12, 3, 9, "self.newer("),  # 6 sends, a receipt, its answer, and the receipt of that
@@ -49,12 +50,41 @@ def without_later_searches(monkeypatch):
     ("TooFarAhead", 11, 2, 44, "+ 20"),  # 22 of each
     ("BatchLimit", 11, 2, 66, "self.ready(state, p)"),  # 33 of each
 ], ids=lambda value: value if str(value).isalpha() else "")  # fmt: skip
-def test_a_slip_beyond_the_bound_gets_a_short_run_and_a_line(name, exit_code, processes, steps, quoted, tmp_path):
+def test_a_slip_beyond_the_bound_gets_a_short_run_and_a_line(
+    name, exit_code, processes, steps, quoted, tmp_path, monkeypatch
+):
+    tried = []
+    monkeypatch.setattr(prover._ProofAttempt, "_try_strategies", lambda *_: tried.append(name))
     theorem = prove(f"{SLIPS}:{name}", rule=True, trace=tmp_path / "run.json")
     trace = read_trace(tmp_path / "run.json")
     assert (theorem.exit_code, trace.bounds.processes, len(trace.steps)) == (exit_code, processes, steps)
     assert replay(trace, f"{SLIPS}:{name}").violation == "there"
     assert quoted in " ".join(str(theorem).split()) and "\nWhy " in str(theorem)
+    assert bool(tried) == (exit_code == 11)  # without causal order, nothing is left to prove
+    assert tried or all(map(theorem.result.why_unproved, theorem.result.names))
+
+
+def test_after_an_early_violation_of_delivery_causal_order_is_still_proved():
+    theorem = prove(f"{SLIPS}:SkipsTenth", seeds=1)
+    assert (theorem.exit_code, theorem.result.verdicts) == (11, {"CausalOrder": "proved", "Delivery": "violated"})
+    assert theorem.invariant and theorem.trace_length == 19  # 10 sends and 9 receipts
+
+
+def test_an_early_violation_of_delivery_hides_none_of_causal_order(monkeypatch):
+    monkeypatch.setattr(prover._ProofAttempt, "_try_strategies", lambda *_: None)
+    monkeypatch.setattr(Searches, "_search_larger_bounds", lambda *_: None)
+    monkeypatch.setattr(Searches, "_search_guided_runs", lambda *_: None)
+    theorem = prove(f"{SLIPS}:TwoFaults")
+    assert (theorem.exit_code, theorem.result.trace.violation.property) == (12, "CausalOrder")
+    assert theorem.result.verdicts == {"CausalOrder": "violated", "Delivery": "violated"}
+
+
+def test_ctrl_c_during_the_proof_keeps_an_early_violation(monkeypatch):
+    def interrupt(*arguments):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(prover._ProofAttempt, "_try_strategies", interrupt)
+    assert run(["prove", f"{SLIPS}:SkipsTenth"]) == 11
 
 
 @pytest.mark.usefixtures("without_proof")
@@ -112,12 +142,28 @@ def all_hold_few(states):
     return sum(len(state["held"]) for state in states) < 100
 
 
-@pytest.mark.usefixtures("without_proof", "without_later_searches")
+def hold_fewer_than_seven(states):
+    return sum(len(state["held"]) for state in states) < 7
+
+
+@pytest.mark.usefixtures("without_proof")
+@pytest.mark.parametrize(
+    ("name", "item", "violated"),
+    [("Base", hold_fewer_than_seven, "hold_fewer_than_seven"), ("GivesUp", all_hold_few, "CausalOrder")],
+    ids=["itself", "another"],
+)
+def test_a_property_that_no_proof_covers_hides_no_violation_beyond_the_bound(name, item, violated):
+    theorem = prove(f"{SLIPS}:{name}", property=item)
+    assert theorem.exit_code == 12 and theorem.result.trace.violation.property.endswith(violated)
+
+
+@pytest.mark.usefixtures("without_later_searches")
 @pytest.mark.parametrize(
     ("item", "kind"), [(f"{SLIPS}:clocks_agree", "final-state"), (all_hold_few, "global")], ids=["final", "global"]
 )
 def test_a_property_that_no_proof_covers_is_refused_for_its_own_reason(item, kind):
-    theorem = prove(f"{SLIPS}:Base", property=item, sends=2)
+    theorem = prove(f"{SLIPS}:Base", property=item, sends=2, seeds=1)
+    assert theorem.rule["proved"] == ["CausalOrder"]  # as in 0.14, but only for programs
     assert theorem.exit_code == 150 and theorem.outside["what"].endswith(f"is a {kind} property")
     assert "buffer" not in str(theorem) and "give it to `precede check --property`" in str(theorem)
     assert check(f"{SLIPS}:Base", property=item, sends=2).holds

@@ -56,6 +56,8 @@ def format_report(
 ) -> Iterator[str | Text]:
     """Yield the report for the terminal, with what is known about the model's delivery `rule`."""
     loaded = outcome.question.calls.loaded
+    if outcome.outside and outcome.outside.is_in_property:
+        rule = None  # the buffer is not the obstacle
     # The heading names the model, its readings (interpretations of ambiguous steps of a paper) and its parameters.
     details = [loaded.model.title, readings_suffix(loaded.readings, loaded.model).removeprefix(", ")]
     details += [f"{name}={value}" for name, value in loaded.settings.items()]

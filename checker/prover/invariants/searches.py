@@ -53,6 +53,8 @@ WIDE_PROCESSES, WIDE_SENDS = 4, 3
 """The bound of a second exhaustive search. With three processes, a test of "every other process" has only one case."""
 TRIED_PROCESSES = range(2, 7)
 """A refused model that cannot start with each of these numbers of processes is taken to be made for certain ones."""
+SIMULATED_KINDS = ("state", "packet")
+"""The kinds of a user's property that the long runs can evaluate."""
 
 Properties = Sequence[str | UserProperty]
 
@@ -73,6 +75,8 @@ class Searches:
         """Whether the user has left the bound to precede, which may then search larger ones exhaustively."""
         self.also_sought: Properties = ()
         """What `precede check` would look for besides the properties to prove."""
+        self.short_runs = LongRuns()
+        """The runs before the proof, if they have found a violation. `record_short_runs` enters it."""
 
     def redirect(self, outcome: Outcome) -> Searches:
         """Return searches with the same limits and background runs that write to another outcome."""
@@ -157,7 +161,7 @@ class Searches:
 
     def run_short(self) -> None:
         """Look for a violation in a few cheap runs beyond the bound, which may save the attempt at a proof."""
-        outcome, properties = self.outcome, self._list_testable()
+        outcome, properties = self.outcome, self._list_simulated()
         if not (self.has_default_bound and properties and self.can_simulate()):
             return
         with suppress(ModelError, PropertyError):  # the model may be made for certain sizes; a later stage reports that
@@ -166,12 +170,24 @@ class Searches:
                 plan=plan_short_workloads,
             )  # fmt: skip
             if runs.violations and all(map(self._can_start, TRIED_PROCESSES)):
-                self._record_long_violations(runs)
+                self.short_runs = runs
 
     def _record_long_violations(self, runs: LongRuns) -> None:
         outcome = self.outcome
         outcome.long_runs, outcome.violated = runs, list(runs.violations)
         outcome.violation_code = worst_exit_code(violation.exit_code for violation in runs.violations.values())
+
+    def record_short_runs(self) -> None:
+        """Add the violations of the short runs. Theirs is the counterexample, unless a later one is more serious."""
+        outcome, runs = self.outcome, self.short_runs
+        if not runs.violation:
+            return
+        self.short_runs, later, code = LongRuns(), outcome.violated, runs.violation.exit_code
+        if not later or worst_exit_code([outcome.violation_code, code]) != outcome.violation_code:
+            self._record_long_violations(runs)
+            outcome.trace = None
+        outcome.violated = list(dict.fromkeys([*later, *runs.violations]))
+        outcome.falsely_proved += [name for name in outcome.proved if name in runs.violations]
 
     def record_long_run(self) -> None:
         """Shrink a violating long run, and make it the trace. Ctrl-C and the time limit give up only the trace."""
@@ -195,10 +211,10 @@ class Searches:
 
     def test_refused_model(self) -> None:
         """Search for a counterexample in a model that cannot be translated. The progress line says so meanwhile."""
-        show = self.on_text
-        self.on_text = lambda text: show(f"outside the provable subset; looking for a bug (Ctrl-C skips this): {text}")
-        is_about_kind = isinstance(self.outcome.outside, UnprovableProperty)  # then the user need not wait for more
-        if not is_about_kind and all(map(self._can_start, TRIED_PROCESSES)):
+        show, error = self.on_text, self.outcome.outside
+        reason = f"no proof: {error.what}" if isinstance(error, UnprovableProperty) else "outside the provable subset"
+        self.on_text = lambda text: show(f"{reason}; looking for a bug (Ctrl-C skips this): {text}")
+        if all(map(self._can_start, TRIED_PROCESSES)):
             self.find_counterexample()
         elif self.has_default_bound:
             self._search_all_runs(find_default_bounds(self.outcome.question), self._list_testable())
@@ -212,8 +228,13 @@ class Searches:
         return True
 
     def _list_testable(self) -> list[str | UserProperty]:
+        """Return the properties that a run can violate, except those that a short run has violated already."""
         problem = self.outcome.question
-        return [item for item in problem.properties if item != MINIMALITY.name or problem.calls.has_facts()]
+        items = (item for item in problem.properties if property_name(item) not in self.short_runs.violations)
+        return [item for item in items if item != MINIMALITY.name or problem.calls.has_facts()]
+
+    def _list_simulated(self) -> list[str | UserProperty]:
+        return [item for item in self._list_testable() if isinstance(item, str) or item.kind in SIMULATED_KINDS]
 
     @property
     def _is_finished(self) -> bool:
@@ -233,8 +254,9 @@ class Searches:
             bounds = replace(outcome.question.bounds, processes=processes, sends=sends, sends_per_process=None)
             self._search_guided_runs(bounds, unproved)
         has_stuck_call = outcome.long_runs is not None and outcome.long_runs.has_stuck_call  # it would be stuck again
-        if not self._is_finished and not has_stuck_call and self.can_simulate():
-            self.run_long(self._list_testable(), proved=outcome.proved)
+        simulated = self._list_simulated()
+        if simulated and not self._is_finished and not has_stuck_call and self.can_simulate():
+            self.run_long(simulated, proved=outcome.proved)
         if has_crashes:
             self._search_larger_bounds(unproved)
 

@@ -47,6 +47,7 @@ from .trial import StrategyTrial
 LEMMA_IS_FALSE = f"{NEEDS_CAUSAL_ORDER}, which the model does not keep"
 NEEDS_LATE_OWN_COPIES = "only a model that is also right with --self network has a proof, and this one is not"
 NEEDS_DIRECT = "only a direct model has proofs of built-in properties without causal order"
+REFUTED_EARLY = "a run violates it, so no proof was tried"
 TIMED_OUT = Stopped("the time limit was reached", StopReason.TIME_LIMIT)
 RELAY_STATE_LIMIT = 1_000_000
 """If relays or crashes give more states than this with two sends, the default bound is a single send."""
@@ -120,10 +121,12 @@ def prove_model(
             is_refusal_final = True
             if tests_refused and outcome.verdict == Verdict.UNSUPPORTED and not outcome.stopped:
                 searches.test_refused_model()
+            searches.record_short_runs()
             if records_long_run:
                 searches.record_long_run()
     except (TimeoutError, KeyboardInterrupt) as stop:
         outcome.stopped = TIMED_OUT if isinstance(stop, TimeoutError) else INTERRUPTED
+        searches.record_short_runs()
     if outcome.violated or not is_refusal_final:  # one theory may have refused while another was still being tried
         outcome.outside = None
     if not keep_induction:
@@ -174,11 +177,13 @@ class _ProofAttempt:
         self.searches.record_bounded_check(bounded)
         if not outcome.holds_within_bound:
             return
+        self.searches.run_short()
+        refuted = self.searches.short_runs.violations
+        if CAUSAL_ORDER.name in refuted or refuted.keys() >= set(outcome.names):  # then nothing is left to prove
+            outcome.reasons = dict.fromkeys(refuted, REFUTED_EARLY)
+            return
         if unprovable:
             raise unprovable
-        self.searches.run_short()
-        if outcome.violated:
-            return
         if self.problem.bounds.self_addressed == "at-send":
             self._prove_with_late_own_copies()
         else:

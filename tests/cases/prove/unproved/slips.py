@@ -149,6 +149,22 @@ class Resync(Model):
             return Step(s, delivered=[packet.message])
 
 
+class SkipsTenth(Resync):
+    """Wrong, Delivery: the tenth message of a sender is never delivered."""
+    def receive(self, s, packet):
+        if packet.message.number != 10 and all(t <= s[k] for k, t in packet.control.items()):
+            s[packet.sender] += 1
+            return Step(s, delivered=[packet.message])
+
+
+class TwoFaults(SkipsTenth):
+    """Wrong, CausalOrder too: from the 150th message of a sender on, nothing waits."""
+    def receive(self, s, packet):
+        if packet.message.number >= 150:
+            return Step(s, delivered=[packet.message])
+        return super().receive(s, packet)
+
+
 class Hearsay(Model):
     """Schiper, Eggli and Sandoz; a note is passed on once, and dropped by the next receiver."""
     load = "unicast"
