@@ -51,3 +51,16 @@ def test_random_walks_do_not_say_never():
 def test_a_model_has_no_such_option():
     with pytest.raises(UsageError, match="--possible is for a specification"):
         tlc("rst", possible="TRUE")
+
+
+def test_a_run_that_was_found_under_a_symmetry_is_not_called_shortest(tmp_path):
+    (tmp_path / "Lead.tla").write_text(
+        "---- MODULE Lead ----\nEXTENDS Naturals, TLC\nCONSTANTS a, b\nVARIABLES leader, term\n"
+        "Init == leader = {} /\\ term = 0\n"
+        "Next == \\E p \\in {a, b} : leader' = {p} /\\ term' = term + 1\n"
+        "Perms == Permutations({a, b})\nSmall == term < 3\n====\n"
+    )
+    (tmp_path / "Lead.cfg").write_text("INIT Init NEXT Next CONSTANTS a = a b = b SYMMETRY Perms CONSTRAINT Small")
+    (answer,) = tlc(tmp_path / "Lead.tla", possible="b \\in leader", workers=1).possible.values()
+    assert answer["answer"] == "possible"
+    assert answer["trace_length"] == 1 or not answer["shortest"]  # b can lead after the first step

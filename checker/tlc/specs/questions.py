@@ -68,7 +68,8 @@ def _read_answer(question: str, result: SpecResult) -> Answer:
     if failure.kind != "invariant" or trace is None or trace.lacks_end:
         cause = "TLC did not print the whole run" if failure.kind == "invariant" else f"TLC met an {failure.title}"
         return Answer(question, runs, stopped=cause)
-    is_shortest = result.workers == 1 and result.simulation is None
+    # A VIEW or SYMMETRY can merge an earlier state in which the question is true with one in which it is false.
+    is_shortest = result.workers == 1 and result.simulation is None and not (result.view or result.symmetry)
     example = replace(trace, failure=None, example=question, why=_unwrap(trace.why), reason=_unwrap(trace.reason))
     return Answer(question, runs, len(trace.actions), is_shortest, example)
 
