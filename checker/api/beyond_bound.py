@@ -102,7 +102,7 @@ class OutcomeWithSamples(CheckOutcome):
         whole = list(takewhile(lambda sample: sample.is_whole, samples))
         if whole and (hops := whole[-1].bound.hops):
             yield f"every chain of up to {counted(hops, 'hop')}"
-        if others := sum(sample.bound.runs for sample in samples[len(whole) :]):
+        if others := sum(sample.chains for sample in samples[len(whole) :]):
             yield counted(others, "longer chain" if whole else "chain")
 
     def _describe_random_runs(self) -> Iterator[str]:

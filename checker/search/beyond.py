@@ -69,13 +69,15 @@ class Sample:
     """The runs that were taken at one `bound`. `failure` is one that violates a property, or in which the model raises.
 
     `error` is that of the model or a property. It has no run if `start` raises, for example. `stopped` says why the
-    sample was given up, if it was. It `is_whole` if it has all the runs that were planned.
+    sample was given up, if it was. `chains` counts the runs in which a chain has overtaken the withheld message, and
+    the sample `is_whole` if all the planned ones did.
     """
 
     bound: LargerBound
     failure: Trace | None = None
     stopped: str | None = None
     error: Failure | None = None
+    chains: int = 0
     is_whole: bool = False
 
 
@@ -169,7 +171,8 @@ def _take_runs(
         )
         if stats.steps >= sample.bound.max_steps or stats.found:
             break
-    sample.is_whole = stats.runs == runs
+    if isinstance(search, ChainSearch):
+        sample.chains, sample.is_whole = search.overtaking_runs, search.overtaking_runs == runs
     if stats.found:
         sample.failure = _shrink_shortest(problem, search, watch, on_text)
 

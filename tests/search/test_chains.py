@@ -98,6 +98,12 @@ def test_chains_that_were_left_out_are_not_claimed(monkeypatch):
     assert "chain" not in check("deep.py:Changed", processes=3).lines()[-1]
 
 
+@pytest.mark.parametrize("model", ["StopAndWait", "Gossip", "LazyOutbox"])
+def test_chains_that_overtake_nothing_are_not_claimed(model):
+    result = check(f"unchained.py:{model}", sends=2, strict=True, runs=4, workers=1)
+    assert result.holds and result.lines()[-1].startswith("also tried 4 random runs")
+
+
 def test_strict_takes_runs_and_a_seed():
     shared = list_samples(check("bss", sends=3, strict=True, runs=15))
     assert shared == [(3, None, 3), (4, 3, 24), (5, 4, 120), (5, None, 12)]

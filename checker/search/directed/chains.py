@@ -12,6 +12,7 @@ from random import Random
 from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.causal_past import MessageId
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.result import SendEvent
@@ -59,18 +60,30 @@ def _choose_destinations(bounds: Bounds, sender: int, to: int) -> frozenset[int]
 
 
 class ChainWalk(Walk):
-    """Takes the sends of a chain. Between them, it takes every step that needs no withheld packet."""
+    """Takes the sends of a chain. Between them, it takes every step that needs no withheld packet.
+
+    It `overtakes` if its last send causally follows the withheld message, which the target has not delivered by then.
+    A model prevents that if it refuses a send, transmits only in optional steps, or passes the message on in a batch.
+    """
 
     def __init__(self, run: Run, monitor: Monitor, chain: Chain, rng: Random) -> None:
         super().__init__(run, monitor, PROMPT, rng)
         self._sends = chain.sends
         self._withheld_copy = (chain.sends[0].process, 1), chain.target
+        self.overtakes = False
 
     def _take_steps(self) -> None:
         """Follow the chain until the model refuses a send, and then let the withheld message arrive."""
+        is_linked = True
+        previous: MessageId | None = None
         for send in self._sends:
             if not self._try_chain_send(send):
                 break
+            undelivered = self.run.undelivered()
+            is_linked &= previous is None or (previous, send.process) not in undelivered
+            previous = send.process, self.run.locals[send.process].sent
+            if send is self._sends[-1]:
+                self.overtakes = is_linked and self._withheld_copy in undelivered
             self._settle(self._try_timely_step)
         self._settle(self._try_any_step)
 
@@ -94,6 +107,11 @@ class ChainSearch(GuidedSearch):
     ) -> None:
         super().__init__(loaded, bounds, properties, seed)
         self._chains = list(list_chains(bounds, hops))
+        self.overtaking_runs = 0
 
     def _plan_walk(self, run: Run, monitor: Monitor, number: int, rng: Random) -> Walk:
         return ChainWalk(run, monitor, self._chains[number - 1], rng)
+
+    def _count_events(self, walk: Walk) -> None:
+        super()._count_events(walk)
+        self.overtaking_runs += isinstance(walk, ChainWalk) and walk.overtakes
