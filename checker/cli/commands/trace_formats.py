@@ -119,7 +119,7 @@ def export(
     mermaid  .mmd   a sequence diagram
     dot      .dot   a graph, for Graphviz
     svg      .svg   as `precede trace draw`; also pdf, png and tikz (.tex)
-    python   .py    a program that replays the run; for replicas or your own property, a test
+    python   .py    a replay of the run; for replicas or your property, a test
     javascript .js  that test for a replica in JavaScript; also .cjs and .mjs
     tla      .tla   a module that TLC follows, and beside it all that TLC needs
     """
