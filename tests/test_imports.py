@@ -55,7 +55,7 @@ def test_no_dynamic_import_goes_around_the_layers():
         "precede.models.catalog", "api", "entrance", "support.compat",
         "programs.injected.precede_host", "programs.injected.sitecustomize", "replicas.wrappers.runner", "core.claims",
         "replicas.wrappers.report_recorder", "benchmarks.plain_checker", "spark.shipping", "spark.worker_setup",
-        "imports.files", "imports.edits", "audit.readers.encodings",
+        "imports.files", "audit.readers.encodings",
     }  # fmt: skip
     assert {module for _, module in COMPRESSIONS.values()} == {"gzip", "bz2", "lzma", "compression.zstd"}
 

@@ -7,16 +7,13 @@ from collections.abc import Iterable
 from importlib.machinery import PathFinder
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING
 
 from .dependencies import list_closure, list_imported
 from .namespaces import get_home_name
 from .outdated import Examination
 from .places import list_modules_of
 from .records import RECORDS, is_same_place
-
-if TYPE_CHECKING:
-    from .scope import Scope
+from .scope import Scope
 
 
 def adopt(scope: Scope, names: Iterable[str], file: Path | None = None) -> None:
@@ -25,7 +22,7 @@ def adopt(scope: Scope, names: Iterable[str], file: Path | None = None) -> None:
     roots = [module for module in named if module not in scope.examined and not scope.has_imported(module)]
     if not roots:
         return
-    with scope.show_callers_modules():
+    with Scope():  # the caller's own modules
         closure = list_closure(roots)
         replaced = [module for module in closure if _is_replaced(scope, get_home_name(module).partition(".")[0])]
         homes = {sys.modules.get(get_home_name(value)) for value in scope.passed}

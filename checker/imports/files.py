@@ -25,6 +25,7 @@ _permanent: set[ModuleType] = set()
 
 def import_file(path: Path, scope: Scope) -> ModuleType:
     """Return the module of a file in this scope. Raises OutdatedModule, and whatever the user's code raises."""
+    scope.adopt = adopt
     file = path.resolve()
     depth, fixed, retried = _count_packages(file), dict(scope.modules), set()
     while True:

@@ -21,7 +21,6 @@ from threading import RLock, active_count
 from types import CodeType, ModuleType
 from typing import Any, ClassVar, cast
 
-from .adoption import adopt
 from .edits import find_lasting_change
 from .namespaces import get_home_name, is_class, is_module, look_up, read_namespace
 from .notes import add_note
@@ -75,6 +74,8 @@ class Scope:
         """The caller's modules that the job uses as they are."""
         self.assigned: set[object] = set()
         """The names of the caller's variables that the job's files have changed."""
+        self.adopt: Callable[[Scope, Iterable[str], Path | None], None] = lambda scope, names, file: None
+        """Takes or hides the caller's modules with these names or this file. A worker process has no caller."""
         self.on_take: Callable[[list[ModuleType]], None] | None = None
         self.preferred_folder: str | None = None
         """A folder whose files replace the caller's modules of the same names."""
@@ -155,10 +156,6 @@ class Scope:
         """Return whether a module is one that this scope has run, or a package without a file that it has found."""
         return module in self.own or get_home_name(module) in self._portions
 
-    def show_callers_modules(self) -> Scope:
-        """Return the context in which no change of any scope is applied."""
-        return Scope()
-
     def locate(self, name: str, path: Sequence[str] | None = None) -> ModuleSpec | None:
         """Find a module of the user: in the `folders`, on Python's path, and last in the working folder.
 
@@ -196,7 +193,7 @@ class Scope:
         """Run a module from its source, unless its file has a module already. Raises OutdatedModule."""
         record, name = Record(module, take_moment(), is_source_known=True), module.__name__
         self.own.add(module)
-        adopt(self, (), record.file)
+        self.adopt(self, (), record.file)
         if self.modules.setdefault(record.file, module) is not module:
             sys.modules[name] = self.modules[record.file]  # Python's import returns this one
             return
@@ -205,7 +202,7 @@ class Scope:
             self._prepare(module)
             module.__file__, compiler = self.compilers.get(record.file, (module.__file__, compile_source))
             code = compiler(record.source or record.file.read_bytes(), module)
-            adopt(self, record.imports)
+            self.adopt(self, record.imports, None)
             self.shadow({name.partition(".")[0] for name in record.imports}, record.file)
             record.mark_seen()
             record.announce_use()
