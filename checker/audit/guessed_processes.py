@@ -2,13 +2,15 @@
 
 `readers.process_names` makes the first guess, and `file_readings` tries the others.
 
-- If folders name the processes, a name that only some files share may be a process, unless it is a date.
+- If folders name the processes, a name that only some files share may be a process, unless it is a date or
+  the number of a container's restart.
 - If only the start of their names makes files one process, as with `node.1.log` and `node.2.log`, each may be one.
 - Files whose names begin with the same word, as `mail-1.log` and `mail-2.log`, may be one process.
 """
 
 from __future__ import annotations
 
+import re
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -26,6 +28,8 @@ from .tables import shorten
 
 EACH_FILE = "taking each file as one process"
 HOW_TO_JOIN = "(--process NAME=FILE,FILE joins files)"
+_CONTAINER_LOG = re.compile(r"(?:^|/)[^/_]+_[^/_]+_[0-9a-f-]{4,}/[^/]+/\d+\.log[^/]*$")
+"""Matches Kubernetes' NAMESPACE_POD_UID/CONTAINER/RESTART.log. Elsewhere, a number may well name a process."""
 
 
 class Naming(NamedTuple):
@@ -97,7 +101,8 @@ def name_by_shared_names(survey: LogSurvey, executions: Sequence[Sequence[Log]])
         if not any("/" in process for process in paths):
             continue
         has_others = not all(log.path_names for log in logs)
-        for part in range(1, max(map(len, paths.values())) + 1):
+        has_restarts = all(_CONTAINER_LOG.search(str(log.path).replace("\\", "/")) for log in logs if log.path_names)
+        for part in range(2 if has_restarts else 1, max(map(len, paths.values())) + 1):
             counts = Counter(names[:part][-1] for names in paths.values())
             [(name, count)] = counts.most_common(1)
             if count > 1 and (len(counts) > 1 or has_others) and not any(map(DATE_IN_PATH.fullmatch, counts)):

@@ -250,3 +250,57 @@ def test_a_line_that_deliver_passes_over_matters_only_if_it_is_new_and_out_of_or
     (log := tmp_path / "app.log").write_text("\n".join(lines) + "\n")
     result = precede.audit(log, sequence="offset", deliver="processed")
     assert (result.exit_code, result.json["records"]) == (code, 13)
+
+
+PARSER = r"(?<host>\w+) Processed partition=(?<partition>\d+) offset=(?<offset>\d+)"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("parser", "before", "line", "code"),
+    [
+        (PARSER, 15, "Consumer lag partition=0 offset=14", 0),
+        (PARSER, 11, "High watermark partition=0 offset=99", 0),
+        (PARSER, 14, "Skipping tombstone partition=0 offset=13", 0),
+        (PARSER, 15, "GET /orders?limit=50&offset=0 200", 0),
+        (PARSER, 15, "ERROR Giving up partition=0 offset=13", 0),
+        (PARSER, 15, "Published partition=0 offset=13", 0),
+        (PARSER, 15, "Handled partition=0 offset=13", 3),
+        (PARSER, 15, "Handled partition=0 offset=9", 3),
+        (PARSER, 15, "Processed payment partition=0 offset=2", 0),
+        (PARSER, 11, "Applied from retry queue partition=0 offset=13", 3),
+        (r"Processed partition=0 offset=(?<offset>\d+)", 15, "Handled partition=2 offset=13", 0),
+        (r"Processed partition=0 offset=(?<offset>\d+)", 15, "Handled partition=0 offset=13", 3),
+    ],
+)
+def test_a_line_that_a_parser_passes_over_matters_only_if_it_is_new_and_out_of_order(
+    tmp_path, parser, before, line, code
+):
+    lines = [f"Processed partition=1 offset={n}" for n in range(10, 17)]
+    for n in (10, 11, 12, 14, 15, 16):
+        lines += [line] * (n == before) + [f"Processed partition=0 offset={n}"]
+    (log := tmp_path / "app.log").write_text("".join(f"till {line}\n" for line in lines))
+    assert precede.audit(log, sequence="offset", parser=parser).exit_code == code
+
+
+@pytest.mark.slow
+def test_the_advice_for_a_late_line_that_a_parser_passes_over_settles_it(tmp_path):
+    lines = [f"{verb} offset={n}" for verb in ("Received", "Processed") for n in (1, 2, 3, 4, 5)]
+    lines.remove("Processed offset=3")
+    (log := tmp_path / "app.log").write_text("\n".join(lines) + "\n")
+    options = {"sequence": "n", "parser": r"Processed offset=(?<n>\d+)"}
+    assert precede.audit(log, **options).exit_code == 0
+    log.write_text("\n".join([*lines, "Replayed offset=3\n"]))
+    assert "line 10 does not match --parser" in precede.audit(log, **options).json["answer"]
+    assert precede.audit(log, other="replayed", **options).exit_code == 0
+    assert precede.audit(log, sequence="n", parser=r"(Processed|Replayed) offset=(?<n>\d+)").exit_code == 12
+
+
+@pytest.mark.slow
+def test_the_restart_number_of_a_container_is_not_offered_as_its_process(tmp_path):
+    pods = write(tmp_path / "pods", shop(True), "ns_{service}-7d9f_0a1b/{service}/{restart}.log", ["service"])
+    codes = follow(precede.audit(pods))
+    assert codes == {"each file is a process": 0, "names such as `board` are the processes": 12}
+    rows = [row | {"node": ["web", "till", "board"].index(row["service"])} for row in shop(True)]
+    nodes = write(tmp_path / "nodes", rows, "{day}/{node}.log", ["service", "node"])
+    assert set(follow(precede.audit(nodes)).values()) == {0, 12}

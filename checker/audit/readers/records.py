@@ -57,7 +57,7 @@ class Skipped(NamedTuple):
 
     reason: str | None = None
     may_report_failure: bool = False  # only with --sequence
-    unselected: Record | None = None  # the record that the line would be if it had a word of --deliver
+    unselected: Record | None = None  # the record that the line would be if --deliver or --parser selected it
 
 
 Entry = tuple[int, Record | Skipped]

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from itertools import chain, islice
 
 from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.errors import EnvironmentProblem, UsageError
@@ -20,6 +21,7 @@ from .records import Entry, Skipped, pass_over, skip_line
 from .regex_process import WHOLE_LINE, run_regex
 from .sequence_fields import UNNAMED_CONSUMER, counts_within_partition, split_compound, to_group_name
 from .text_fields import find_time
+from .unmatched_lines import HEAD_LINES, UnmatchedReader
 from .vocabulary import MAX_SCANNED_LENGTH, Vocabulary
 
 MAX_REGEX_LENGTH = 10_000
@@ -173,16 +175,23 @@ def read_entries(
     """
     expression, delimiter = parser
     has_ids = "(?P<kind>" in expression  # with clocks instead, a line that mentions a send may be any event's text
-    for run, line, content in run_regex(path, expression, delimiter, seconds, skip, keeps_lines=words.ignores_payloads):
+    matches = run_regex(path, expression, delimiter, seconds, skip, keeps_lines=words.ignores_payloads)
+    head = list(islice(matches, HEAD_LINES))
+    unmatched = UnmatchedReader(head, words) if words.sought and words.ignores_payloads else None
+    for run, line, content in chain(head, matches):
+        execution = {"execution": f"{default}: {run}" if run else default}
         if not isinstance(content, str):
             text = content.pop(WHOLE_LINE, "")
-            yield line, {"execution": f"{default}: {run}" if run else default} | groups_to_record(content, text)
+            yield line, execution | groups_to_record(content, text)
         elif is_status_line(content.strip()):
             continue
         elif words.sought and content.startswith("% ") and "at offset" in content:  # kcat has lost or garbled a record
             yield line, Skipped(f"a damaged record: {shorten(content.strip())}")
         else:
-            yield line, skip_line(content, words) if has_ids else pass_over(content, words)
+            skipped = skip_line(content, words) if has_ids else pass_over(content, words)
+            if unmatched and not skipped.reason and (groups := unmatched.find_groups(content)):
+                skipped = skipped._replace(unselected=execution | groups_to_record(groups, content))
+            yield line, skipped
 
 
 def groups_to_record(groups: Mapping[str, str | None], line: str = "") -> Record:

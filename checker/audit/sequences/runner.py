@@ -183,13 +183,13 @@ def check_logs(
 
 
 def _may_hide_records(outcome: SequenceOutcome) -> bool:
-    """Return whether the audit holds for the lines that --deliver selects."""
-    return outcome.has_selection and outcome.verdict == Verdict.HOLDS
+    """Return whether the audit holds for the lines that --deliver or --parser selects."""
+    return (outcome.has_selection or outcome.fields.has_parser) and outcome.verdict == Verdict.HOLDS
 
 
 def _seek_hidden_record(outcome: SequenceOutcome, events: pa.Table) -> SequenceOutcome:
     """Make the outcome incomplete if a line that was not selected would be out of order."""
-    reason = explain_hidden_record(events, outcome.rules, outcome.files)
+    reason = explain_hidden_record(events, outcome.rules, outcome.files, outcome.fields.has_parser)
     return replace(outcome, unread_reasons=[*outcome.unread_reasons, reason]) if reason else outcome
 
 

@@ -1,4 +1,4 @@
-"""Find a record that --deliver may hide: a line that lacks its words, but would be out of order if it counted.
+"""Find a record that --deliver or --parser may hide: a line that is left out, but would be out of order if it counted.
 
 Most such lines only mention a position, as "Seeking to offset 7" does. A line is therefore suspect only if no record of
 its ordering group has its position, and it comes after a higher position, or before both a lower and a higher one.
@@ -21,7 +21,7 @@ from .records import list_delivering_processes, select_records
 from .rules import SequenceRules
 
 
-def explain_hidden_record(events: pa.Table, rules: SequenceRules, files: Sequence[str]) -> str | None:
+def explain_hidden_record(events: pa.Table, rules: SequenceRules, files: Sequence[str], has_parser: bool) -> str | None:
     """Return the reason for incomplete if an unselected line is out of order. `files` has the name of each log."""
     lines = events.filter(pc.and_(pc.equal(events["kind"], IGNORED), pc.is_valid(events["message"])))
     if not lines.num_rows:
@@ -37,15 +37,38 @@ def explain_hidden_record(events: pa.Table, rules: SequenceRules, files: Sequenc
     groups = np.zeros(table.num_rows, np.int64)
     for name in rules.group_columns:
         groups = combine(groups, dictionary_encode(table[name])[1])
-    suspects = _find_misplaced(groups, rank_positions(table["value"])[0], table["is_record"].to_numpy())
+    ranks, is_record = rank_positions(table["value"])[0], table["is_record"].to_numpy()
+    suspects = _find_misplaced(groups, ranks, is_record)
+    if has_parser:  # an expression may select one of several streams, by any word
+        suspects = _drop_distant(suspects, groups, ranks, is_record, table["value"])
     if not len(suspects):
         return None
     [first] = table.slice(suspects.min(), 1).to_pylist()
+    if has_parser:
+        cause = "does not match --parser"
+        remedy = "make the expression match that line if it is a record, or else give a word of it to --other"
+    else:
+        cause = "has no word of --deliver or --other"
+        remedy = "give a word of that line to --deliver if it is a record, or else to --other"
     return (
-        f"{files[first['file']]}: line {first['line']:,} has no word of --deliver or --other, and its "
-        f"{shorten(rules.field)} {shorten(first['value'])} would be out of order; give a word of that line to "
-        "--deliver if it is a record, or else to --other"
+        f"{files[first['file']]}: line {first['line']:,} {cause}, and its "
+        f"{shorten(rules.field)} {shorten(first['value'])} would be out of order; {remedy}"
     )
+
+
+def _drop_distant(rows: Array, groups: Array, ranks: Array, is_record: Array, values: pa.ChunkedArray) -> Array:
+    """Return the rows whose position is above the lowest of their group's records, or directly below it."""
+    records = np.flatnonzero(is_record & (ranks >= 0))
+    records = records[np.lexsort((ranks[records], groups[records]))]
+    numbers, starts = np.unique(groups[records], return_index=True)
+    lowest = dict(zip(numbers, records[starts], strict=True))
+
+    def is_near(row: int) -> bool:
+        first = lowest[groups[row]]
+        own, least = values[row].as_py(), values[first].as_py()
+        return bool(ranks[row] > ranks[first] or (own.isdecimal() and least.isdecimal() and int(own) + 1 == int(least)))
+
+    return np.array([row for row in rows if is_near(row)], np.int64)
 
 
 def _find_misplaced(groups: Array, ranks: Array, is_record: Array) -> Array:
