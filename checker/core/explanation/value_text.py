@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections import deque
+from collections.abc import Hashable
+from itertools import chain
 from types import AsyncGeneratorType, CoroutineType, FunctionType, MethodType, ModuleType
 from typing import Any
 
@@ -19,8 +22,11 @@ MAX_ITEMS = 1000
 """A loop that fills a larger collection would spend its time formatting it."""
 NAMED_CLASSES = frozenset({"list", "deque", EVERY_STRUCT})
 MAX_CACHED_TEXTS = 2000
-_texts: dict[int, tuple[object, str]] = {}
-"""Immutable values with their texts, by address. A loop over a large one would format it in each iteration."""
+_texts: dict[Hashable, tuple[object, str]] = {}
+"""The texts of collections, by `_identify`. A loop over a large one would format it in each iteration.
+
+Each entry keeps the parts of its collection alive, so that no other object gets one of their addresses.
+"""
 around_all_jobs.append(_texts.clear)
 
 
@@ -47,13 +53,29 @@ def shorten_pair(old: str, new: str, max_length: int) -> tuple[str, str]:
 
 def format_object(value: Any) -> str:
     """Format a value of a model on one line."""
-    if not (isinstance(value, tuple | frozenset) and is_plain(value)):
+    if not (isinstance(value, tuple | frozenset) or (type(value) in COLLECTIONS and len(value) <= MAX_ITEMS)):
         return _format_anew(value)
-    if id(value) not in _texts:
+    parts: list[object] = []
+    key = _identify(value, parts)
+    if key not in _texts:
+        if not is_plain(tuple(parts)):  # a part may change while it keeps its address
+            return _format_anew(value)
         if len(_texts) >= MAX_CACHED_TEXTS:
             _texts.clear()
-        _texts[id(value)] = value, _format_anew(value)
-    return _texts[id(value)][1]
+        _texts[key] = parts, _format_anew(value)
+    return _texts[key][1]
+
+
+def _identify(value: Any, parts: list[object], levels: int = 2) -> Hashable:
+    """Return the layout of the outer `levels` of mutable collections, with the addresses of what these hold.
+
+    The objects at those addresses are appended to `parts`. Two levels cover a state and the buffers in it.
+    """
+    if levels and type(value) in (list, deque, set, dict):
+        items = chain.from_iterable(value.items()) if type(value) is dict else value
+        return type(value), *[_identify(item, parts, levels - 1) for item in items]
+    parts.append(value)
+    return id(value)
 
 
 def _format_anew(value: Any) -> str:
