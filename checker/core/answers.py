@@ -1,7 +1,7 @@
 """The answers to `--possible`, for models and for TLA+ specifications, and the verdict that they lead to.
 
-A *question* asks whether a function or a formula is true in some run. A search for a violation of its negation answers
-it, and the counterexample of that search is an *example run*.
+A question of `--possible` asks whether a function or a formula is true in some run. A search for a violation of its
+negation answers it, and the counterexample of that search is an *example run*.
 """
 
 from __future__ import annotations

@@ -10,7 +10,6 @@ from __future__ import annotations
 import json
 import os
 import pickle
-import subprocess
 import sys
 import uuid
 from collections.abc import Iterator, Sequence
@@ -31,6 +30,7 @@ from precede.checker.imports.records import find_record
 from precede.checker.imports.scope import enter_scope
 from precede.checker.support.errors import EnvironmentProblem, PrecedeError
 from precede.checker.support.files import temporary_folder
+from precede.checker.support.subprocesses import run_process
 from . import internals, worker_setup
 
 MODEL_FOLDER = "precede-model"
@@ -130,9 +130,7 @@ def _pack_in_child(reference: str, readings: Sequence[str], settings: Sequence[s
     with temporary_folder() as folder:
         archive = Path(folder, "archive")
         request = json.dumps([sys.path, str(archive), reference, list(readings), list(settings)])
-        child = subprocess.run(
-            [sys.executable, "-c", _PACK], input=request, capture_output=True, text=True, errors="replace"
-        )
+        child = run_process([sys.executable, "-c", _PACK], None, request, text=True, errors="replace")
         if child.returncode:
             raise OSError(child.stderr.strip().rpartition("\n")[2] or "the process that packs its files has ended")
         return archive.read_bytes()

@@ -7,9 +7,10 @@ program that has called precede would then lose data.
 from __future__ import annotations
 
 import json
-import subprocess
 import sys
 from collections.abc import Iterable
+
+from .subprocesses import run_process
 
 _PRINT_HASHES = """
 import hashlib, json, os, sys
@@ -31,7 +32,7 @@ def hash_files(paths: Iterable[str]) -> dict[str, str | None]:
     if not (paths := list(paths)):
         return {}
     command = [sys.executable, "-I", "-S", "-c", _PRINT_HASHES]
-    child = subprocess.run(command, input=json.dumps(paths), capture_output=True, text=True)
+    child = run_process(command, None, json.dumps(paths), text=True)
     if child.returncode:
         raise OSError(f"a child process has failed to read {paths[0]}")
     hashes: dict[str, str | None] = json.loads(child.stdout)
