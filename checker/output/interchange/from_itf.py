@@ -10,9 +10,7 @@ wrote, `#meta.precede` names the model and the bounds, and each state has the `e
 from __future__ import annotations
 
 import json
-import re
 from dataclasses import replace
-from itertools import repeat
 from pathlib import Path
 from typing import Any
 
@@ -30,13 +28,12 @@ from precede.checker.support.formats import TRACE
 from precede.checker.tlc.common.values import Function, Value, function
 from precede.checker.tlc.common.values import record as tla_record
 from precede.checker.tlc.cross_check.mapping import TlaState
-from .itf import PARAMETERS, encode_process_states, name_fields
+from .itf import PARAMETERS, encode_process_states
 from .itf_types import infer_type
 from .states import global_states
 
 MAX_FILE_BYTES = 64 * 2**20
 MAX_DEPTH = 200
-ITF_TAGS = {"#bigint", "#unserializable", "#tup", "#set", "#map"}
 
 
 def read_json(path: Path) -> object:
@@ -85,8 +82,7 @@ def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Tra
         counterexample = Counterexample(
             schedule, stated.explanation, stated.process, stated.message, stated.before, stated.loop
         )
-    # Older files lack the names of classes, and so must the replay.
-    has_class_names = re.search('"class_?": ', json.dumps(itf["states"]))
+    has_class_names = '"class": ' in json.dumps(itf["states"])  # older files lack them, and so must the replay
     trace = record_trace(
         calls, metadata.bounds, schedule, property=stated.property if stated else None,
         witness=counterexample, scenario=start_run(metadata, calls).scenario, source=metadata.source,
@@ -146,18 +142,8 @@ def _check_states(trace: Trace, itf: dict[str, Any]) -> None:
     if "varTypes" in itf["#meta"]:  # older versions wrote values without types
         _, states = infer_type(states)
     for number, (expected, written) in enumerate(zip(states, itf["states"], strict=True)):
-        if _parse_value(_rename_fields(written.get("states"))) != _parse_value(expected):
+        if _parse_value(written.get("states")) != _parse_value(expected):
             raise EnvironmentProblem(f"state {number} of the ITF trace is not that of the model after the same steps")
-
-
-def _rename_fields(raw: Any, depth: int = 0) -> Any:
-    """Give the fields of structs the names that they have in an export since 0.15."""
-    if depth > 2 * MAX_DEPTH or not isinstance(raw, list | dict):  # `_parse_value` refuses so deep a value
-        return raw
-    parts = list(map(_rename_fields, raw if isinstance(raw, list) else raw.values(), repeat(depth + 1)))
-    if isinstance(raw, list):
-        return parts
-    return dict(zip(raw if raw.keys() & ITF_TAGS else name_fields(raw), parts, strict=True))
 
 
 def parse_spec_states(itf: dict[str, Any]) -> tuple[list[TlaState], int | None]:

@@ -9,9 +9,6 @@ which would make longer files grow quadratically. `#meta` holds the parameters t
 from __future__ import annotations
 
 import json
-import keyword
-import re
-from collections.abc import Collection
 from typing import Any
 
 from precede.checker.core.result import FaultEvent, ReceiveEvent
@@ -78,25 +75,8 @@ def to_itf_value(encoded: Value) -> Any:
         case {"text": str(text)} if len(encoded) == 1:
             return text
         case dict():
-            return dict(zip(name_fields(encoded), map(to_itf_value, encoded.values()), strict=True))
+            return {field: to_itf_value(part) for field, part in encoded.items()}
     return encoded
-
-
-def name_fields(struct: Collection[str]) -> list[str]:
-    """Return the fields' names in ITF, whose reader `itf-py` makes a named tuple of a struct: `class` becomes `class_`.
-
-    It also takes a struct of `tag` and `value` for a variant.
-    """
-    names: list[str] = []
-    for field in struct:
-        name = re.sub(r"\W", "_", field)
-        name = name if name[:1].isalpha() else f"field{name}"
-        is_reserved = keyword.iskeyword(name) or (name == "tag" and set(struct) == {"tag", "value"})
-        name += "_" * is_reserved
-        while name in names or (name != field and name in struct):
-            name += "_"
-        names.append(name)
-    return names
 
 
 def encode_process_states(state: GlobalState) -> dict[str, Any]:

@@ -7,14 +7,13 @@ import shutil
 from dataclasses import replace
 from pathlib import Path
 
-import itf_py
 import pytest
 
 from precede import check
 from precede.checker.cli import run
 from precede.checker.core.trace import write_trace
 from precede.checker.output.interchange.from_itf import trace_from_precede_itf
-from precede.checker.output.interchange.itf import name_fields, to_itf
+from precede.checker.output.interchange.itf import to_itf
 from precede.checker.render.figures import draw_figure
 from tests.common.fixtures.exported_runs import refutation_trace
 from tests.common.fixtures.planted_posts import CASES, find_counterexample
@@ -77,18 +76,11 @@ def test_a_module_of_the_user_is_not_overwritten(tmp_path, capsys):
     assert (tmp_path / "RST.tla").read_text() == "mine" and "RST.tla differs" in capsys.readouterr().err
 
 
-def test_itf_of_a_model_with_lists_loads_and_an_earlier_export_imports(tmp_path):
+def test_an_itf_export_keeps_its_released_field_names(tmp_path):
     trace = find_counterexample("one pass", tmp_path)
     text = to_itf(trace)
-    assert len(itf_py.trace_from_json(json.loads(text)).states) == len(trace.steps) + 1 and '"class_"' in text
-    for written in (text, text.replace("class_", "class")):
-        assert trace_from_precede_itf(json.loads(written), str(tmp_path / "post.py")).steps == trace.steps
-
-
-@pytest.mark.parametrize("fields", [["from", "from_"], ["_seen", "1", "a-b", "a b", ""], ["tag", "value"]])
-def test_itf_py_reads_a_struct_with_any_fields(fields):
-    struct = dict(zip(name_fields(fields), range(len(fields)), strict=True))
-    assert tuple(itf_py.value_from_json(struct)) == tuple(range(len(fields)))
+    assert '"class": ' in text and '"class_"' not in text  # programs read this field of released exports
+    assert trace_from_precede_itf(json.loads(text), str(tmp_path / "post.py")).steps == trace.steps
 
 
 def test_tikz_fits_the_line_of_an_article():
