@@ -41,7 +41,7 @@ EXPORT_ENDINGS = {
     **{".dot": "dot", ".gv": "dot", **FIGURE_ENDINGS, ".py": "python", ".tla": "tla"},
     **dict.fromkeys((".js", ".cjs", ".mjs"), "javascript"),
 }
-FORMATS = ("itf", "shiviz", "mermaid", "dot", "svg", "pdf", "png", "tikz", "python", "javascript", "tla")
+FORMATS = ("itf", "itf-py", "shiviz", "mermaid", "dot", "svg", "pdf", "png", "tikz", "python", "javascript", "tla")
 
 
 @click.command()
@@ -115,6 +115,7 @@ def export(
 
     \b
     itf      .json  Informal Trace Format; `precede trace import` reads it back
+    itf-py          the same, with field names that the library itf-py accepts
     shiviz   .log   a log with vector clocks, for ShiViz's default expression
     mermaid  .mmd   a sequence diagram
     dot      .dot   a graph, for Graphviz
@@ -132,7 +133,7 @@ def export(
         reject_options("--to python or --to javascript: the other formats hold only the recorded run", "model")
     if format != "python" or not isinstance(trace, Trace) or trace.is_of_replicas:
         reject_options("--to python and a run of a model", "property")
-    if format == "itf":
+    if format in ("itf", "itf-py"):
         reject_options("a format that draws messages: ITF holds only the states", *hints)
     if is_code and isinstance(trace, Trace) and trace.is_of_replicas:
         _write_bug_test(trace, format, output, model)
@@ -148,6 +149,7 @@ def _write_text_format(
     trace: Trace | TlaTrace, format: str, output: str, model: str | None, property: str | None
 ) -> None:
     from precede.checker.output import interchange
+    from precede.checker.output.interchange.itf_names import loads_in_itf_py
 
     name = "Trace" if output == STDOUT else Path(output).stem
     # The texts by file ending. Only TLA+ has a second one, the configuration.
@@ -155,6 +157,8 @@ def _write_text_format(
     (main_suffix, text), *others = files.items()
     if reason := interchange.explain_lost_violation(trace, files, model, property):
         click.echo(f"precede: this export does not check the violated property: {reason}", err=True)
+    if format == "itf" and not loads_in_itf_py(text):
+        click.echo("precede: the library itf-py refuses a field name of this run; for it, give --to itf-py", err=True)
     if output == STDOUT:
         click.echo(text, nl=False)
         return

@@ -3,7 +3,7 @@
 A trace is a recorded run: a `Trace` of a Python model or a program, or a `TlaTrace` of a TLA+ specification alone.
 `export` picks the module for a format:
 
-- `itf`: the Informal Trace Format of Apalache and Quint;
+- `itf`: the Informal Trace Format of Apalache and Quint, and `itf_names`: its field names for `itf-py`;
 - `shiviz`, `mermaid` and `dot`: diagrams;
 - `python` and `tla`: a script, or a module for the model checker TLC, that replays the run;
 - `bug_report`: a test for a run of *replicas*, the instances of a CRDT library;
@@ -29,6 +29,7 @@ __all__ = ["FORMATS", "export"]
 
 FORMATS = {
     "itf": ".itf.json",
+    "itf-py": ".itf.json",
     "shiviz": ".log",
     "mermaid": ".mmd",
     "dot": ".dot",
@@ -47,11 +48,13 @@ def export(
 
     `name` is the TLA+ module's name, and `model` and `property` name the user's own. Raises UsageError.
     """
+    if format in ("itf", "itf-py"):
+        for_itf_py = format == "itf-py"
+        text = states_to_itf(trace, for_itf_py) if isinstance(trace, TlaTrace) else to_itf(trace, for_itf_py)
+        return {FORMATS[format]: text}
     if isinstance(trace, TlaTrace):
         if format in ("python", "javascript", "tla"):
             raise UsageError(f"--to {format} needs a Python model, and this is a run of the TLA+ module {trace.module}")
-        if format == "itf":
-            return {FORMATS[format]: states_to_itf(trace)}
         trace = to_message_trace(trace, global_steps=format != "shiviz")  # ShiViz needs a process for each event
     if format == "tla" and trace.is_of_replicas:
         raise UsageError("--to tla: replicas have no TLA+ specification; --to python writes a script for this run")
@@ -64,7 +67,7 @@ def export(
         raise UsageError("--to javascript is for replicas; --to python writes a program that replays this run")
     if format == "python":
         return {".py": to_python(trace, model, property)}
-    exporters = {"itf": to_itf, "shiviz": to_shiviz, "mermaid": to_mermaid, "dot": to_dot, "svg": draw_diagram}
+    exporters = {"shiviz": to_shiviz, "mermaid": to_mermaid, "dot": to_dot, "svg": draw_diagram}
     return {FORMATS[format]: exporters[format](trace)}
 
 

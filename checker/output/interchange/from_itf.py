@@ -28,7 +28,8 @@ from precede.checker.support.formats import TRACE
 from precede.checker.tlc.common.values import Function, Value, function
 from precede.checker.tlc.common.values import record as tla_record
 from precede.checker.tlc.cross_check.mapping import TlaState
-from .itf import PARAMETERS, encode_process_states
+from .itf import PARAMETERS, RENAMED_MARK, encode_process_states
+from .itf_names import rename_fields
 from .itf_types import infer_type
 from .states import global_states
 
@@ -82,7 +83,8 @@ def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Tra
         counterexample = Counterexample(
             schedule, stated.explanation, stated.process, stated.message, stated.before, stated.loop
         )
-    has_class_names = '"class": ' in json.dumps(itf["states"])  # older files lack them, and so must the replay
+    # Older files lack the names of classes, and so must the replay.
+    has_class_names = RENAMED_MARK in itf["#meta"] or '"class": ' in json.dumps(itf["states"])
     trace = record_trace(
         calls, metadata.bounds, schedule, property=stated.property if stated else None,
         witness=counterexample, scenario=start_run(metadata, calls).scenario, source=metadata.source,
@@ -139,6 +141,8 @@ def _parse_event(state: dict[str, Any], where: str, processes: int) -> Event:
 def _check_states(trace: Trace, itf: dict[str, Any]) -> None:
     """Raise EnvironmentProblem if the file's states differ from those of the replayed trace."""
     states = [encode_process_states(state) for state in global_states(trace)]
+    if RENAMED_MARK in itf["#meta"]:
+        states = rename_fields(states)
     if "varTypes" in itf["#meta"]:  # older versions wrote values without types
         _, states = infer_type(states)
     for number, (expected, written) in enumerate(zip(states, itf["states"], strict=True)):

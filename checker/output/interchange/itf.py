@@ -16,6 +16,7 @@ from precede.checker.core.semantics.event_text import format_message_id, format_
 from precede.checker.core.trace.data import Delivery, Trace, TracePacket, TraceStep
 from precede.checker.core.trace.file import trace_to_json
 from precede.checker.core.trace.values import Value
+from .itf_names import rename_fields
 from .itf_types import infer_type
 from .states import GlobalState, global_states
 
@@ -25,29 +26,35 @@ CUMULATIVE = ("transit", "delivered")
 MAX_STEPS_CUMULATIVE = 300
 PARAMETERS = ("tool", "source", "model", "title", "readings", "settings", "bounds", "scenario", "violation")
 """The fields of a trace file that are copied unchanged into `#meta.precede`."""
+RENAMED_MARK = "precedeRenamedFields"
+"""The field of `#meta` which tells `from_itf` that the export was for `itf-py`."""
 EXAMPLES = {variable: [{"#set": [{"#tup": ["1.1", 1]}]}] for variable in ("delivers", "held", "delivered")}
 EXAMPLES["waiting"] = [{"#set": [{"#tup": ["1.1", 1, 1]}]}]
 """Values that give these variables their types in runs where they stay empty."""
 
 
-def to_itf(trace: Trace) -> str:
-    """Return the trace as the contents of an ITF file."""
+def to_itf(trace: Trace, for_itf_py: bool = False) -> str:
+    """Return the trace as the contents of an ITF file; `for_itf_py` renames the fields that this reader refuses."""
     document = trace_to_json(trace)
     is_short = len(trace.steps) <= MAX_STEPS_CUMULATIVE
     states = [_encode_state(state, is_short) for state in global_states(trace)]
+    if for_itf_py:
+        states = rename_fields(states)
     types = {}
     for variable in (*VARIABLES, *(CUMULATIVE if is_short else ())):
         types[variable], values = infer_type([row[variable] for row in states] + EXAMPLES.get(variable, []))
         for row, typed_value in zip(states, values, strict=False):
             row[variable] = typed_value
     is_renamed = trace.violation and trace.property_label != trace.violation.property  # `from_itf` needs that name
-    meta = dict(
+    meta: dict[str, Any] = dict(
         format="ITF",
         source=trace.source,
         description=f"{trace.title} ({trace.model})" + (f": {trace.property_label} is violated" if is_renamed else ""),
         varTypes=types,
         precede={field: document[field] for field in PARAMETERS},
     )
+    if for_itf_py:
+        meta[RENAMED_MARK] = True
     head: dict[str, Any] = {"#meta": meta, "vars": list(types)}
     if trace.loop is not None:
         head["loop"] = trace.loop

@@ -25,15 +25,18 @@ from precede.checker.tlc.traces.messages import Messages, explain_no_diagram, fi
 from precede.checker.tlc.traces.tla_trace import TlaTrace
 from precede.checker.tlc.traces.trace_text import summarize
 from precede.models import Message
+from .itf_names import rename_fields
 
 
-def states_to_itf(trace: TlaTrace) -> str:
-    """Return the run as an ITF file without types. A model value becomes a string."""
+def states_to_itf(trace: TlaTrace, for_itf_py: bool = False) -> str:
+    """Return the run as an ITF file without types. A model value becomes a string. `for_itf_py` is as in `to_itf`."""
     names = ["", *(action.name for action in trace.actions)]
     states = [
         {"#meta": {"index": index, "action": names[index]}} | {name: _to_itf(value) for name, value in state.items()}
         for index, state in enumerate(trace.states)
     ]
+    if for_itf_py:
+        states = rename_fields(states)
     meta = {"source": f"{trace.module}.tla", "description": trace.explanation}
     loop = {} if trace.loop is None else {"loop": trace.loop}
     return json.dumps({"#meta": meta, "vars": list(trace.states[0]), "states": states, **loop}, indent=1) + "\n"

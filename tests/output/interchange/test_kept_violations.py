@@ -7,6 +7,7 @@ import shutil
 from dataclasses import replace
 from pathlib import Path
 
+import itf_py
 import pytest
 
 from precede import check
@@ -14,6 +15,7 @@ from precede.checker.cli import run
 from precede.checker.core.trace import write_trace
 from precede.checker.output.interchange.from_itf import trace_from_precede_itf
 from precede.checker.output.interchange.itf import to_itf
+from precede.checker.output.interchange.itf_names import rename_fields
 from precede.checker.render.figures import draw_figure
 from tests.common.fixtures.exported_runs import refutation_trace
 from tests.common.fixtures.planted_posts import CASES, find_counterexample
@@ -81,6 +83,44 @@ def test_an_itf_export_keeps_its_released_field_names(tmp_path):
     text = to_itf(trace)
     assert '"class": ' in text and '"class_"' not in text  # programs read this field of released exports
     assert trace_from_precede_itf(json.loads(text), str(tmp_path / "post.py")).steps == trace.steps
+
+
+def test_the_advised_format_loads_in_itf_py_and_imports_again(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    trace = find_counterexample("one pass", tmp_path)
+    write_trace(trace, Path("run.json"))
+    export = ["trace", "export", "run.json", "-o", "run.itf.json"]
+    assert run(export) == 0 and "give --to itf-py" in capsys.readouterr().err
+    with pytest.raises(ValueError, match="class"):
+        itf_py.trace_from_json(json.loads(Path("run.itf.json").read_text()))
+    assert run([*export, "--to", "itf-py"]) == 0 and not capsys.readouterr().err
+    document = json.loads(Path("run.itf.json").read_text())
+    assert len(itf_py.trace_from_json(document).states) == len(trace.steps) + 1
+    assert "class_: " in document["#meta"]["varTypes"]["states"]
+    assert trace_from_precede_itf(document, "post.py").steps == trace.steps
+
+
+def test_a_plain_export_that_itf_py_loads_gets_no_advice(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    check("null", sends=2, property="CausalOrder", trace="run.json")
+    assert run(["trace", "export", "run.json", "-o", "run.itf.json"]) == 0 and not capsys.readouterr().err
+    assert len(itf_py.trace_from_json(json.loads(Path("run.itf.json").read_text())).states) == 4
+
+
+def test_a_tla_run_with_the_field_from_loads_in_itf_py(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    states = [{"#meta": {"index": 0}, "last": {"from": "a", "to": "b"}}]
+    Path("theirs.itf.json").write_text(json.dumps({"#meta": {}, "vars": ["last"], "states": states}))
+    assert run(["trace", "import", "theirs.itf.json", "-o", "run.json"]) == 0
+    assert run(["trace", "export", "run.json", "--to", "itf-py", "-o", "ours.itf.json"]) == 0
+    [state] = itf_py.trace_from_json(json.loads(Path("ours.itf.json").read_text())).states
+    assert state.values["last"]._asdict() == {"from_": "a", "to": "b"}
+
+
+@pytest.mark.parametrize("fields", [["from", "from_"], ["_seen", "1", "a-b", "a b", ""], ["tag", "value"], ["m²"]])
+def test_itf_py_reads_a_struct_with_any_fields(fields):
+    struct = rename_fields({field: number for number, field in enumerate(fields)})
+    assert tuple(itf_py.value_from_json(struct)) == tuple(range(len(fields)))
 
 
 def test_tikz_fits_the_line_of_an_article():
