@@ -79,7 +79,7 @@ def chart_of(trace: Trace) -> Chart:
 def _row(trace: Trace, index: int, packets: Mapping[int, TracePacket], is_withheld: bool) -> Row:
     """Return the row of step `index`, such as "receive 1.2; deliver 1.1". `packets` are all of the run, by number.
 
-    `is_withheld` says that the step sends a message without transmitting it yet.
+    `is_withheld` says that the step sends a message without transmitting it. The sender may keep it, or drop it.
     """
     names, step = trace.names, trace.steps[index]
     taken = "" if step.taken is None else name_packet(trace, packets[step.taken])
@@ -88,7 +88,7 @@ def _row(trace: Trace, index: int, packets: Mapping[int, TracePacket], is_withhe
     columns = tuple(p - 1 for p in step.processes)
     if step.kind == "send":
         label = names.message(step.id) if trace.is_of_replicas else trace.label(step)
-        parts = [label + (": held back" if is_withheld else "")]
+        parts = [label + (": not transmitted" if is_withheld else "")]
     elif step.kind in ("crash", "restart"):
         parts = [step.called or step.kind]
     elif step.kind != "receive":

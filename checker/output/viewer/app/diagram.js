@@ -138,7 +138,7 @@ export class Diagram {
       const name = layout.lane < LANE ? null : shortName(run, one.message, one.kind) + this.carried(run.packets[one.packet - 1]);
       const blanks = one.ready?.map(([since, until]) => [layout.x(since), until === null ? x2 : layout.x(until)]);
       const select = () => this.on.select(one.packet ? `p${one.packet}` : `e${one.since}.${one.process}`);
-      const element = svg("g", { class: "wait", onclick: select }, svg("title", {}, `${run.name(one.message, one.kind)} ${one.held ? "is undelivered" : "waits"} at ${run.who(one.process)}${one.held || one.packet ? "" : ", its sender"}${one.ready?.length ? ` until step ${one.ready.at(-1)[0]}` : ""}`),
+      const element = svg("g", { class: "wait", onclick: select }, svg("title", {}, `${run.name(one.message, one.kind)} ${one.held ? "is undelivered at" : one.packet ? "waits at" : "has not left"} ${run.who(one.process)}${one.held || one.packet ? "" : ", its sender"}${one.ready?.length ? ` until step ${one.ready.at(-1)[0]}` : ""}`),
         bar(x1, x2, y, layout.y(one.process), { ...one, ink: run.ink(one.message), name, blanks, height: layout.lane - 3 }));
       for (const part of element.querySelectorAll("line, rect, path")) part.setAttribute("clip-path", "url(#bars)");
       this.bars.push({ element, packet: one.packet });
