@@ -56,10 +56,10 @@ GROUPS = {
 }
 MODELS = [f"{name}_{kind}" for name in ("ks", "jang", "gk", "sa") for kind in ("page", "subclass")]
 REFUSALS = (
-    ("--engine z3", "_", "is not written as formulas", "does not read Python"),
-    ("--property paper", "page", "the lemmas read", "`--property paper` refuses a one-page model"),
-    ("^compare", "gk|sa", "compared step by step", "`compare` refuses signals, buffers and semantic order"),
-    ("^ablate", "subclass", "labels no statement", "`ablate` refuses a subclass without labelled steps"),
+    ("--engine z3", "_", "is not written as formulas", "does not read a model's Python code"),
+    ("--property paper", "page", "the lemmas read", "does not take [a one-page model]"),
+    ("^compare", "gk|sa", "compared step by step", "does not take models with signals, buffers or semantic order"),
+    ("^ablate", "subclass", "labels no statement", "does not take a subclass that has none"),
     ("^bench", "_", "", "`bench` takes only built-in models"),
 )
 """Patterns for the command and the model, the words of the refusal, and those of features.md."""
