@@ -264,7 +264,7 @@ SendAndDeliverOwnDepending(i, Dests, p) ==
         precedes == ShouldSemanticallyPrecede(i, p)                         \* E1
         r == Emission(i, msg, precedes)                                     \* E2-E5, E7
         SPSC(d) == CopyControl(r, MCVAfterSend(i, precedes), Ticked(i), d)
-    IN  /\ MaySend(i) /\ MayAddress(i, Dests) /\ KeepsOwnCopy(i, Dests)
+    IN  /\ KeepsOwnCopy(i, Dests) /\ MaySend(i) /\ MayAddress(i, Dests)
         /\ Ready(Packet(msg, i, SPSC(i)))                                   \* R1
         /\ Emit(i, msg, p, precedes, r)
         /\ TransmitAndDeliverOwn(msg, SPSC)                                 \* E6, R2

@@ -220,7 +220,7 @@ SendAndDeliverOwn(i, Dests) ==
     LET M      == NextMessage(i, Dests)
         CIDC(j) == Control(CI[i], M, j)
         own    == Packet(M, i, CIDC(i))
-    IN  /\ MaySend(i) /\ KeepsOwnCopy(i, Dests)
+    IN  /\ KeepsOwnCopy(i, Dests) /\ MaySend(i)
         /\ Ready(own)                                                       \* R1
         /\ tau' = [tau EXCEPT ![i] = @ + 1]                                 \* S1
         /\ TransmitAndDeliverOwn(M, CIDC)                                   \* S2-S4, R2

@@ -53,7 +53,7 @@ Send(j, Dests) ==
 SendAndDeliverOwn(j, Dests) ==
     LET M    == NextMessage(j, Dests)
         O(d) == OnCopy(LOG[j], M, d)
-    IN  /\ MaySend(j) /\ KeepsOwnCopy(j, Dests)
+    IN  /\ KeepsOwnCopy(j, Dests) /\ MaySend(j)
         /\ Ready(Packet(M, j, O(j)))                                        \* RCV(1)
         /\ clock' = [clock EXCEPT ![j] = @ + 1]                             \* SND(1)
         /\ TransmitAndDeliverOwn(M, O)                                      \* SND(2)

@@ -218,7 +218,7 @@ Send(i, Dests) ==
 SendAndDeliverOwn(i, Dests) ==
     LET m == NextMessage(i, Dests)
         s == SendingNow(m)
-    IN  /\ MaySend(i) /\ MayAddress(i, Dests) /\ KeepsOwnCopy(i, Dests)
+    IN  /\ KeepsOwnCopy(i, Dests) /\ MaySend(i) /\ MayAddress(i, Dests)
         /\ \E o \in Emission(i, m) :
             LET own == CHOOSE packet \in Range(o.out[i]) : ~IsSignal(packet)
             IN  /\ Ready(own)                                               \* d1
