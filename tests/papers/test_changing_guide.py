@@ -1,11 +1,13 @@
 """The statements of the guide "Change a paper's algorithm" are true of right and of wrong changes."""
 
+import csv
 from importlib.resources import files
 from pathlib import Path
 
 import pytest
 
 import precede
+from precede.checker.cli import run
 from precede.checker.support.errors import UsageError
 
 CASES = Path(__file__).parents[1] / "cases" / "tla" / "mistakes"
@@ -39,3 +41,12 @@ def test_two_sends_miss_wrong_changes(tmp_path):
     page, sa = change_page(tmp_path, WRONG), CASES / "sa_wrong.py"
     assert [precede.check(page, property="Minimality", sends=n).verdict for n in (2, 3)] == ["holds", "violated"]
     assert [precede.check(sa, set="K=2", sends=n).verdict for n in (2, 3)] == ["holds", "violated"]
+
+
+def test_a_saving_shows_beside_an_unchanged_copy_and_not_beside_the_built_in_model(tmp_path):
+    lean = change_page(tmp_path, RIGHT).rename(tmp_path / "lean.py")
+    same = change_page(tmp_path, "True")
+    load = ["--processes", "4", "--seeds", "2", "--measured", "40"]
+    assert run(["study", "compare", str(lean), str(same), "jang", *load, "--out", str(tmp_path)]) == 0
+    rows = csv.DictReader((tmp_path / "table.csv").read_text("utf-8").splitlines())
+    assert [round(float(row["mean"]), 1) for row in rows if row["figure"] == "estimated bytes"] == [60.9, 63.5, 59.5]
