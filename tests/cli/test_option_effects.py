@@ -268,8 +268,10 @@ SLOW_MODES = [
         NO_DIAGRAM | OTHER_TLC_COMMANDS | {"--generate": "--write-spec implies it"},
     ),
 ]
+ALL_COMPARED = {"--states": "so few states are compared anyway"}
 JAVA_MODES = [
-    Mode("tlc rst --sends 2", TLC_VALUES, NO_RESULT | OTHER_TLC_COMMANDS, TLC),
+    Mode("tlc rst --sends 2", TLC_VALUES, NO_RESULT | OTHER_TLC_COMMANDS | ALL_COMPARED, TLC),
+    Mode("tlc rst --sends 4", only=("--states",), stops_at=TLC),
     Mode("tlc rst --sends 2 --simulate 2", TLC_VALUES, NO_RESULT | OTHER_TLC_COMMANDS, TLC),
     Mode("tlc Chat.tla --invariant InOrder", SPEC_VALUES, NO_RESULT | NO_REASON | OTHER_TLC_COMMANDS, TLC),
     Mode("tlc --all rst", TLC_VALUES, stops_at=TLC),
