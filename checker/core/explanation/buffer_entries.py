@@ -23,6 +23,8 @@ CONTROL_PACKAGES = ("_asyncio", "asyncio", "concurrent", "contextlib", "threadin
 
 def read_fields(value: Any) -> dict[str, Any]:
     """Return the fields of a struct by name; none for another value."""
+    if type(value) in COLLECTIONS:  # most values are, and `named_fields` takes long to tell
+        return {}
     is_control = type(value).__module__.partition(".")[0] in CONTROL_PACKAGES
     return {} if is_control else named_fields(value) or {}
 

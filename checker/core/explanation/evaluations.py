@@ -13,9 +13,9 @@ from __future__ import annotations
 import ast
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
-from functools import partial
+from functools import lru_cache, partial
 from types import AsyncGeneratorType, CodeType, CoroutineType, FrameType, GeneratorType
 from typing import Any, NamedTuple, Protocol
 
@@ -45,7 +45,7 @@ class Subject(NamedTuple):
     is_item: bool = False
 
 
-@dataclass(eq=False)
+@dataclass(eq=False, slots=True)
 class Evaluation:
     """One execution of an expression, or one item that a loop takes from an iterable."""
 
@@ -136,6 +136,7 @@ class Log:
         """What was last returned or yielded, by any function."""
         self.is_paused = False
         """True while a value is inspected, which may run probed code, such as a `__hash__`."""
+        self._was_paused: list[bool] = []
         self.state: Any = None
         """The first argument of the model's method, or the state that is followed through a property."""
         self.state_parameter: str | None = None
@@ -153,21 +154,21 @@ class Log:
             self.unrecorded.append(name)
         self.lines.note_gap(f"{name} runs here, but is not recorded")
 
-    @contextmanager
-    def pause(self) -> Iterator[None]:
-        """Record nothing in this context."""
-        was_paused, self.is_paused = self.is_paused, True
-        self._switch_watcher()
-        try:
-            yield
-        finally:
-            self.is_paused = was_paused
-            self._switch_watcher()
-
-    def _switch_watcher(self) -> None:
-        """Take the watcher away while nothing is recorded, since it slows every call down."""
+    def __enter__(self) -> None:
+        """Pause, and take the watcher away, since it slows every call down."""
         if self.watcher and IS_PROFILE_CHEAP_TO_SET:
-            sys.setprofile(None if self.is_paused or self.lines.is_cutting else self.watcher)
+            sys.setprofile(None)
+        self._was_paused.append(self.is_paused)
+        self.is_paused = True
+
+    def __exit__(self, *_: object) -> None:
+        self.is_paused = self._was_paused.pop()
+        if self.watcher and IS_PROFILE_CHEAP_TO_SET and not (self.is_paused or self.lines.is_cutting):
+            sys.setprofile(self.watcher)
+
+    def pause(self) -> AbstractContextManager[None]:
+        """Record nothing in this context. That is the log itself, since a generator costs too much per expression."""
+        return self
 
 
 class Probe:
@@ -228,8 +229,17 @@ class Probe:
 
     def leave(self, evaluation: Evaluation, value: Any) -> Any:
         """Record the value of a site, and return it. A test is converted to a Boolean here, and so only once."""
+        is_test = evaluation.site.role == "test"
+        evaluation.truth = bool(value) if is_test else None  # this may run the model's code, which is recorded
+        with self.log.pause():
+            self._finish(evaluation, value)
+        return evaluation.truth if is_test else value
+
+    def _finish(self, evaluation: Evaluation, value: Any) -> None:
+        """Record the value of a site, while the log is paused."""
         site, stack = evaluation.site, self.log.stack
-        evaluation.truth = bool(value) if site.role == "test" or _has_plain_truth(value) else None
+        if _has_plain_truth(value):
+            evaluation.truth = bool(value)
         deferred = find_deferred_code(value) if isinstance(site.node, ast.Call) else None
         is_passed_on = evaluation.callee is not None and deferred in self.log.deferred
         if deferred and not is_passed_on:
@@ -251,7 +261,6 @@ class Probe:
             self.result = self.log.last_result = evaluation
         elif site.role == "raise":
             self.log.raised = evaluation
-        return evaluation.truth if site.role == "test" else value
 
     def store(self, index: int, updated: Any = None) -> None:
         """Report that the value of a site has been assigned to its targets."""
@@ -268,10 +277,11 @@ class Probe:
         self.leave(evaluation, type(error).__name__)
 
     def _add_item(self, iterable: Evaluation, index: int, value: Any) -> None:
-        item = self._add(iterable.site)
-        item.iterable, item.index = iterable, index
-        self._inspect(item, value)
-        self._assign(iterable.site.target, item)
+        with self.log.pause():
+            item = self._add(iterable.site)
+            item.iterable, item.index = iterable, index
+            self._inspect(item, value)
+            self._assign(iterable.site.target, item)
 
     def _add(self, site: Site) -> Evaluation:
         """Append a new evaluation to the log, as an operand of the one that is running."""
@@ -295,8 +305,7 @@ class Probe:
 
     def _assign(self, target: ast.expr | None, value: Evaluation) -> None:
         """Record the assignment of `value`, or the update by it, in the history of each variable in `target`."""
-        nodes = ast.walk(target) if target else ()
-        for name in (node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)):
+        for name in _list_assigned_names(target) if target else ():
             old = self.variables.get(name)
             if value.site.role != "update":
                 self.variables[name] = Variable(value, target, old.origin.time if old else 0)
@@ -314,14 +323,13 @@ class Probe:
     def _inspect(self, evaluation: Evaluation, value: Any) -> None:
         """Store the value of an evaluation, with all that must be read from it before the model can change it."""
         evaluation.value = value
-        with self.log.pause():
-            evaluation.shown = "" if evaluation.site.is_container else show_value(value)
-            evaluation.entry = find_entry(value)
-            if isinstance(value, dict):
-                parts = (part for entry in value.values() for part in (entry, *list_items(entry)))
-                evaluation.held_messages = frozenset(map(find_entry, parts))
-            evaluation.subject = self._find_subject(evaluation)
-            self.log.observer.leave(evaluation)
+        evaluation.shown = "" if evaluation.site.is_container else show_value(value)
+        evaluation.entry = find_entry(value)
+        if isinstance(value, dict):
+            parts = (part for entry in value.values() for part in (entry, *list_items(entry)))
+            evaluation.held_messages = frozenset(map(find_entry, parts))
+        evaluation.subject = self._find_subject(evaluation)
+        self.log.observer.leave(evaluation)
 
     def _find_subject(self, evaluation: Evaluation) -> Subject | None:
         """Return the message that a value is about. An entry names its own; other values inherit their operands'."""
@@ -337,6 +345,11 @@ class Probe:
             return inherited
         is_parameter = isinstance(evaluation.site.node, ast.Name) and evaluation.iterable is None
         return Subject(evaluation.entry, self._began if is_parameter else evaluation.time, bool(evaluation.iterable))
+
+
+@lru_cache(maxsize=1024)
+def _list_assigned_names(target: ast.expr) -> list[str]:
+    return [node.id for node in ast.walk(target) if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)]
 
 
 def list_passed(parameters: dict[str, Any]) -> Iterator[tuple[str, int | str | None, Any]]:

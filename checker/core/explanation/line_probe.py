@@ -142,16 +142,14 @@ class LineProbe(Probe):
         targets = [ast.Name(name, ast.Store()) for name in names]
         self._note(line_notes.describe_targets(targets, self.frame.python, self.latest))
 
-    def leave(self, evaluation: Evaluation, value: Any) -> Any:
+    def _finish(self, evaluation: Evaluation, value: Any) -> None:
         """Record the value of a site, and note what it has changed or how its test has ended."""
-        result = super().leave(evaluation, value)
+        super()._finish(evaluation, value)
         if evaluation.site.role == "result":
             self.returned = value
         if line_notes.may_be_changed(evaluation):
-            with self.log.pause():
-                evaluation.old_text = format_object(value)
+            evaluation.old_text = format_object(value)
         self._note(line_notes.describe_evaluation(evaluation))
-        return result
 
     def iterate(self, evaluation: Evaluation, iterable: Iterable[Any]) -> Iterator[Any]:
         """Record an iterable, and return an iterator that records each item."""

@@ -8,9 +8,9 @@ from enum import Enum
 from types import ModuleType
 from typing import Any
 
-from precede.models import Message, Model
+from precede.models import Message, Model, Packet
 from ..trace.values import encode, format_named, is_struct_dict
-from .buffer_entries import SCALARS, read_fields
+from .buffer_entries import COLLECTIONS, SCALARS, read_fields
 from .value_text import format_object
 
 Path = tuple[Any, ...]
@@ -18,13 +18,14 @@ Path = tuple[Any, ...]
 WHOLE = slice(None)
 """Stands for the key of several or unknown parts."""
 SEQUENCES = (tuple, list, deque)
+ATOMS = (*SCALARS, bytes, Message, Enum, ModuleType, Model, Iterator, AsyncIterator, Coroutine)
 
 
 def is_atom(value: Any) -> bool:
     """Return whether a value has no history of its own: Python may share it between unrelated places."""
-    is_empty = type(value) in (tuple, frozenset) and not value
-    is_code = callable(value) or isinstance(value, Iterator | AsyncIterator | Coroutine | Model | ModuleType)
-    return is_empty or is_code or isinstance(value, (*SCALARS, bytes, Enum, Message))
+    if type(value) in (*COLLECTIONS, Packet):  # the tests of abstract classes are slow, so they come last
+        return type(value) in (tuple, frozenset) and not value
+    return callable(value) or isinstance(value, ATOMS)
 
 
 def parts_of(value: Any) -> Mapping[Any, Any]:

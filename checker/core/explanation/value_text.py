@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Hashable
 from itertools import chain
-from types import AsyncGeneratorType, CoroutineType, FunctionType, MethodType, ModuleType
+from types import AsyncGeneratorType, CoroutineType, FunctionType, GeneratorType, MethodType, ModuleType
 from typing import Any
 
 from precede.checker.support.job_caches import around_all_jobs
 from precede.checker.support.text import find_common_prefix
 from precede.models import Model
 from ..model_calls.values import is_plain
-from ..trace.values import EVERY_STRUCT, encode, format_named, shorten
+from ..trace.values import EVERY_STRUCT, MAX_EXACT_INT, encode, format_named, shorten
 from .buffer_entries import COLLECTIONS, CONTROL_PACKAGES
 
 MAX_VALUE_LENGTH = 120
@@ -53,6 +53,8 @@ def shorten_pair(old: str, new: str, max_length: int) -> tuple[str, str]:
 
 def format_object(value: Any) -> str:
     """Format a value of a model on one line."""
+    if type(value) in (bool, int) and abs(value) <= MAX_EXACT_INT:  # the most frequent values need no encoding
+        return str(value)
     if not (isinstance(value, tuple | frozenset) or (type(value) in COLLECTIONS and len(value) <= MAX_ITEMS)):
         return _format_anew(value)
     parts: list[object] = []
@@ -79,7 +81,7 @@ def _identify(value: Any, parts: list[object], levels: int = 2) -> Hashable:
 
 
 def _format_anew(value: Any) -> str:
-    if isinstance(value, Model):
+    if isinstance(value, Model) or type(value) in (GeneratorType, zip, enumerate):
         return type(value).__name__
     if isinstance(value, FunctionType | MethodType):
         return f"the function {value.__name__}"
