@@ -13,7 +13,6 @@ from typing import NamedTuple
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import MessageId, id_of
 from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.property_records import DELIVERY
 from precede.checker.core.result import Event, FaultEvent, ReceiveEvent, Schedule, SendEvent
 from precede.checker.core.semantics import ImpossibleStep, Run, StepTaken
 from precede.checker.core.semantics.local_steps import Copy, Transit
@@ -64,6 +63,20 @@ def build_script(run: Run, schedule: Schedule, loop: int | None = None) -> Scrip
     return tuple(script)
 
 
+def normalise_script(script: Script) -> Script:
+    """Return a script that replays alike, without the events of removed sends, and without numbers of the old run."""
+    send_ids: dict[int | None, int | None] = {None: None}
+    normal = []
+    for event, send_id, sender, *rest in script:
+        if isinstance(event, SendEvent) and send_id is not None:
+            send_ids.setdefault(send_id, len(send_ids))
+        elif isinstance(event, ReceiveEvent) and sender is not None:
+            event = ReceiveEvent(event.process, None, event.alternative)
+        if send_id in send_ids:
+            normal.append(Intent(event, send_ids[send_id], sender, *rest))
+    return tuple(normal)
+
+
 def replay_script(run: Run, script: Script, item: str | UserProperty, lasso: bool = False) -> ViolatingRun | None:
     """Execute a script in the fresh `run`, up to the first violation of the property `item`; None if there is none.
 
@@ -76,13 +89,14 @@ def replay_script(run: Run, script: Script, item: str | UserProperty, lasso: boo
     if property in monitor.wrong_at_start(run):
         return resolver.executed_run()
     for intent in script:
+        # A possible receipt shows that the run is not stuck, and an impossible one changes nothing.
+        if not isinstance(intent.event, ReceiveEvent) and resolver.script and monitor.is_stuck(run):
+            return resolver.executed_run()
         before = dict(run.locals)
         step = resolver.try_execute(intent)
-        if step is None:
-            continue
-        if property in monitor.wrong_after(run, before, step) or (property == DELIVERY.name and monitor.is_stuck(run)):
+        if step is not None and property in monitor.wrong_after(run, before, step):
             return resolver.executed_run()
-    return None
+    return resolver.executed_run() if resolver.script and monitor.is_stuck(run) else None
 
 
 def _replay_lasso(resolver: IntentResolver, script: Script, monitor: LoopMonitor) -> ViolatingRun | None:

@@ -22,7 +22,7 @@ from precede.checker.core.result import FaultEvent, Schedule, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.support.errors import ConfigurationError, ModelError, PrecedeError, PropertyError
 from .call_cache import CachedCalls
-from .intents import Script, ViolatingRun, build_script, replay_script
+from .intents import Script, ViolatingRun, build_script, normalise_script, replay_script
 from .quick_run import QuickRun, allows_quick_runs
 from .reductions import REDUCTIONS, Reduction, renumber_processes
 
@@ -56,6 +56,7 @@ class Shrinker:
         self.property = property_name(self.item)
         self.tried = 0  # the number of candidates replayed
         self.steps = 0  # the sum of their lengths
+        self._harmless: set[int] = set()  # the hashes of the normalised candidates that have violated nothing
         self._calls_for = cache(partial(CachedCalls, self.loaded))
 
     def replay(self, bounds: Bounds, schedule: Schedule, loop: int | None = None) -> ViolatingRun:
@@ -103,7 +104,11 @@ class Shrinker:
         self.steps += len(script)
         processes, sends, steps, *_ = measure_run(current)
         self.on_text(f"{self.tried:,} smaller runs tried: {processes} processes, {sends} sends, {steps} steps are left")
-        run = self._replay_candidate(bounds, script, lasso=current.loop is not None)
+        # Removing any one of many similar messages gives the same run.
+        if (key := hash((bounds, normalise_script(script)))) in self._harmless:
+            return None
+        if (run := self._replay_candidate(bounds, script, lasso=current.loop is not None)) is None:
+            self._harmless.add(key)
         return run if run is not None and measure_run(run) < measure_run(current) else None
 
     def _replay_candidate(self, bounds: Bounds, script: Script, lasso: bool) -> ViolatingRun | None:

@@ -18,15 +18,17 @@ from precede.checker.core.causal_past import MessageId
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import select_properties
-from precede.checker.core.result import Counterexample, FaultEvent, InternalEvent, ReceiveEvent
+from precede.checker.core.result import Counterexample, FaultEvent, InternalEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.trace import Trace, read_trace, record_trace, write_trace
 from precede.checker.core.trace.file import serialize_trace
 from precede.checker.core.trace.replay import load_trace_model, replay
 from precede.checker.prover.refutations import replays_violation
-from precede.checker.search.directed.intents import build_script, replay_script
+from precede.checker.search.directed.intents import ViolatingRun, build_script, replay_script
 from precede.checker.search.directed.minimization import ShrinkResult, record_found_run, shrink_trace
+from precede.checker.search.directed.reductions import remove_messages
 from precede.checker.search.directed.search import GuidedSearch
+from precede.checker.search.directed.shrinking import Shrinker
 from tests.common.fixtures import toy_models as toys
 from tests.common.fixtures.toy_models import send, trace_of
 
@@ -255,3 +257,13 @@ def test_a_time_limit_returns_the_smallest_run_so_far(tmp_path, capsys) -> None:
     assert run(["trace", "shrink", file, "-o", str(out), "--time-limit", "0.000001"]) == 3
     assert "stopped early: the time limit" in capsys.readouterr().out
     assert replay(read_trace(out)).violation == "there"
+
+
+def test_removing_any_one_of_similar_messages_is_replayed_only_once(monkeypatch) -> None:
+    loaded, bounds = load_model("bss"), Bounds(2, 3, dests="broadcast")
+    schedule = (*[SendEvent(1, frozenset({2}))] * 3, *(ReceiveEvent(2, (1, number)) for number in (1, 2, 3)))
+    script = build_script(Run(ModelCalls(loaded, bounds), bounds), schedule)
+    shrinker, replayed = Shrinker(loaded, "Delivery", reductions=(remove_messages,)), []
+    monkeypatch.setattr(shrinker, "_replay_script", lambda bounds, script, lasso: replayed.append(len(script)))
+    shrinker.shrink(ViolatingRun(schedule, script, bounds))
+    assert replayed == [2, 4, 6]  # without two messages, without one, and with the processes renumbered
