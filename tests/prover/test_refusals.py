@@ -10,11 +10,14 @@ import pytest
 from precede.checker.core.properties import select_properties
 from precede.checker.prover.invariants.rule.wrapping import build_rule
 from precede.checker.prover.trusted.requirements import translate_user_property
+from precede.checker.prover.trusted.smt.terms import ONE, TRUE
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
 from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.checker.prover.trusted.symexec.translation.prompt_protocol import translate_prompt
 from precede.checker.prover.trusted.symexec.translation.protocol import translate_protocol
+from precede.checker.prover.trusted.symexec.values import SymTuple
+from precede.checker.prover.trusted.symexec.values.heap import CONTENTS, Heap
 from tests.common.oracles.cpython_comparison import load
 
 ROWS = tomllib.loads((Path(__file__).parent.parent / "cases/prove/refusals.toml").read_text(encoding="utf-8"))
@@ -76,6 +79,12 @@ def test_the_code_is_refused_for_this_reason(row, monkeypatch):
     with pytest.raises(Unsupported) as raised:
         translate(row, monkeypatch)
     assert row["refused"] in [error.what for error in (raised.value, *raised.value.others)]
+
+
+def test_a_write_to_an_object_that_the_heap_does_not_track_is_not_ignored():
+    untracked = SymTuple(list, ())
+    with pytest.raises(Unsupported, match="a list of length 0 is changed in place"):
+        Heap().write(untracked, CONTENTS, SymTuple(list, (ONE,)), {}, guard=TRUE, path=TRUE, how="append")
 
 
 @pytest.mark.slow
