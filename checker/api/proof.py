@@ -122,6 +122,7 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Ou
     from precede.checker.prover.invariants.theorem import load_hints, prove_model
     from precede.checker.prover.smtlib import prepare_folder
     from precede.checker.prover.solver_lock import exclusive_solver
+    from precede.checker.prover.trusted.theories.user_properties import find_unprovable
     from precede.checker.search.self_hint import hinting_at_self_messages, suggest_self_messages
 
     if options.formulas and problem.bounds.self_addressed != "forbidden":
@@ -131,6 +132,8 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Ou
     also_sought = [item for item in checked.properties if item not in problem.properties]
     if options.smt2 is not None:
         prepare_folder(options.smt2)
+    if progress and (refusal := find_unprovable([*problem.properties, *hints])):
+        progress.log(f"{refusal}. Meanwhile, precede looks for a violation; Ctrl-C skips this")
     with exclusive_solver(), hinting_at_self_messages(problem):
         outcome = prove_model(
             problem, hints, seeds=options.seeds, effort=options.effort, seconds=options.time_limit,

@@ -3,6 +3,7 @@
 The length of each counterexample is the least that the slip's threshold allows, as counted in the table's comments.
 """
 
+import json
 import linecache
 import re
 import time
@@ -12,11 +13,15 @@ import pytest
 
 from precede import check, prove
 from precede.checker.cli import run
+from precede.checker.core.problem_options import build_problem
 from precede.checker.core.trace import read_trace
 from precede.checker.core.trace.replay import replay
 from precede.checker.prover.invariants import theorem as prover
 from precede.checker.prover.invariants.rule import driver
+from precede.checker.prover.invariants.rule.wrapping import build_rule
 from precede.checker.prover.invariants.searches import Searches
+from precede.checker.prover.long_runs.background import BackgroundRuns
+from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.checker.search import default_check
 from precede.models import one_page
 
@@ -79,6 +84,17 @@ def test_an_early_violation_of_delivery_hides_none_of_causal_order(monkeypatch):
     assert theorem.result.verdicts == {"CausalOrder": "violated", "Delivery": "violated"}
 
 
+def test_the_worker_makes_the_long_runs_that_are_needed_after_an_early_violation(monkeypatch):
+    asked = []
+    monkeypatch.setattr(prover._ProofAttempt, "_try_strategies", lambda *_: None)
+    monkeypatch.setattr(Searches, "_search_larger_bounds", lambda *_: None)
+    monkeypatch.setattr(Searches, "_search_guided_runs", lambda *_: None)
+    monkeypatch.setattr(BackgroundRuns, "start", lambda _, problem, effort: asked.append(list(problem.properties)))
+    monkeypatch.setattr(Searches, "run_long", lambda _, properties, proved: asked.append(list(properties)))
+    prove(f"{SLIPS}:SkipsTenth")
+    assert asked == [["CausalOrder"], ["CausalOrder"]]
+
+
 def test_ctrl_c_during_the_proof_keeps_an_early_violation(monkeypatch):
     def interrupt(*arguments):
         raise KeyboardInterrupt
@@ -129,6 +145,18 @@ def test_the_advised_copy_gives_a_proof(tmp_path):
 
 
 @pytest.mark.usefixtures("without_later_searches")
+def test_with_a_buffer_the_advised_copy_lets_the_rule_be_translated(tmp_path):
+    """That is all that the copy can do here: the invariant of this rule is not among the templates."""
+    theorem = prove(f"{STORED}:EarlyTick", sends=1)
+    line, (written,) = code_at(theorem.outside), re.findall("`(.*?)`", theorem.outside["instead"])
+    assert line == "self.foreign[name] = vector" and theorem.outside["what"] in theorem.rule["reason"]
+    copying = line.replace("vector", written.replace("(x)", "(vector)"))
+    (tmp_path / "m.py").write_text(STORED.read_text().replace(line, copying))
+    calls = build_problem(f"{tmp_path}/m.py:EarlyTick", 3, 1).calls
+    assert translate_direct(build_rule(calls.model, (".held",), calls.start(1))).receive
+
+
+@pytest.mark.usefixtures("without_later_searches")
 def test_a_header_without_a_known_meaning_blames_no_other_variable(tmp_path):
     source = (Path(one_page.__file__).parent / "sa.py").read_text()
     without_row = "control={(x, y): 0 if x == j else M[x, y] for x, y in M})"
@@ -157,16 +185,27 @@ def test_a_property_that_no_proof_covers_hides_no_violation_beyond_the_bound(nam
     assert theorem.exit_code == 12 and theorem.result.trace.violation.property.endswith(violated)
 
 
-@pytest.mark.usefixtures("without_later_searches")
+@pytest.mark.usefixtures("without_proof", "without_later_searches")
 @pytest.mark.parametrize(
     ("item", "kind"), [(f"{SLIPS}:clocks_agree", "final-state"), (all_hold_few, "global")], ids=["final", "global"]
 )
 def test_a_property_that_no_proof_covers_is_refused_for_its_own_reason(item, kind):
     theorem = prove(f"{SLIPS}:Base", property=item, sends=2, seeds=1)
-    assert theorem.rule["proved"] == ["CausalOrder"]  # as in 0.14, but only for programs
+    assert theorem.rule is None
     assert theorem.exit_code == 150 and theorem.outside["what"].endswith(f"is a {kind} property")
     assert "buffer" not in str(theorem) and "give it to `precede check --property`" in str(theorem)
     assert check(f"{SLIPS}:Base", property=item, sends=2).holds
+
+
+@pytest.mark.usefixtures("without_proof", "without_later_searches")
+def test_that_reason_is_on_standard_error_before_any_search(monkeypatch, capsys):
+    model_check, printed = Searches.model_check, []
+    monkeypatch.setattr(
+        Searches, "model_check", lambda *args: printed.append(capsys.readouterr()) or model_check(*args)
+    )
+    assert run(["prove", f"{SLIPS}:Base", "--property", f"{SLIPS}:clocks_agree", "--sends=1", "--json", "-"]) == 150
+    assert "clocks_agree is a final-state property" in printed[0].err and not printed[0].out
+    assert json.loads(capsys.readouterr().out)["outside"]["what"] in printed[0].err
 
 
 def test_without_that_property_the_invariant_is_printed_without_its_bookkeeping():

@@ -187,7 +187,7 @@ class _ProofAttempt:
         if self.problem.bounds.self_addressed == "at-send":
             self._prove_with_late_own_copies()
         else:
-            self.searches.background.start(self.problem, self.searches.effort)
+            self.searches.start_background_runs()
             self._try_strategies(strategies)
         if self.is_lemma_refuted:
             self._explain_refuted_lemma()
