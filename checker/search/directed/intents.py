@@ -67,13 +67,13 @@ def normalise_script(script: Script) -> Script:
     """Return a script that replays alike, without the events of removed sends, and without numbers of the old run."""
     send_ids: dict[int | None, int | None] = {None: None}
     normal = []
-    for event, send_id, sender, *rest in script:
+    for event, send_id, sender, occurrence, in_loop in script:
         if isinstance(event, SendEvent) and send_id is not None:
             send_ids.setdefault(send_id, len(send_ids))
         elif isinstance(event, ReceiveEvent) and sender is not None:
             event = ReceiveEvent(event.process, None, event.alternative)
         if send_id in send_ids:
-            normal.append(Intent(event, send_ids[send_id], sender, *rest))
+            normal.append(Intent(event, send_ids[send_id], sender, occurrence, in_loop))
     return tuple(normal)
 
 
