@@ -185,19 +185,19 @@ def test_a_property_that_no_proof_covers_hides_no_violation_beyond_the_bound(nam
     assert theorem.exit_code == 12 and theorem.result.trace.violation.property.endswith(violated)
 
 
-@pytest.mark.usefixtures("without_proof", "without_later_searches")
+@pytest.mark.usefixtures("without_later_searches")
 @pytest.mark.parametrize(
     ("item", "kind"), [(f"{SLIPS}:clocks_agree", "final-state"), (all_hold_few, "global")], ids=["final", "global"]
 )
 def test_a_property_that_no_proof_covers_is_refused_for_its_own_reason(item, kind):
     theorem = prove(f"{SLIPS}:Base", property=item, sends=2, seeds=1)
-    assert theorem.rule is None
+    assert theorem.rule["proved"] == ["CausalOrder"]  # as in 0.14, but only for programs
     assert theorem.exit_code == 150 and theorem.outside["what"].endswith(f"is a {kind} property")
     assert "buffer" not in str(theorem) and "give it to `precede check --property`" in str(theorem)
     assert check(f"{SLIPS}:Base", property=item, sends=2).holds
 
 
-@pytest.mark.usefixtures("without_proof", "without_later_searches")
+@pytest.mark.usefixtures("without_later_searches")
 def test_that_reason_is_on_standard_error_before_any_search(monkeypatch, capsys):
     model_check, printed = Searches.model_check, []
     monkeypatch.setattr(

@@ -158,7 +158,7 @@ def _write_text_format(
     if reason := interchange.explain_lost_violation(trace, files, model, property):
         click.echo(f"precede: this export does not check the violated property: {reason}", err=True)
     if format == "itf" and not loads_in_itf_py(text):
-        click.echo("precede: the library itf-py refuses a field name of this run; for it, give --to itf-py", err=True)
+        click.echo("precede: itf-py would refuse or misread a field of this run; for it, give --to itf-py", err=True)
     if output == STDOUT:
         click.echo(text, nl=False)
         return

@@ -16,7 +16,7 @@ ITF_TAGS = {"#meta", "#bigint", "#unserializable", "#tup", "#set", "#map"}
 
 
 def loads_in_itf_py(text: str) -> bool:
-    """Return whether `itf-py` accepts the field names of an exported ITF file."""
+    """Return whether `itf-py` reads every struct of an exported ITF file as a struct."""
     states = json.loads(text)["states"]
     return bool(rename_fields(states) == states)
 

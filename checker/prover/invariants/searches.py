@@ -256,17 +256,15 @@ class Searches:
         has_crashes = outcome.question.bounds.crashes > 0
         if not has_crashes:
             self._search_larger_bounds(unproved)
-        for size in SEARCH_BOUNDS:
-            self._search_guided_runs(self._enlarge(*size), unproved)
+        for processes, sends in SEARCH_BOUNDS:
+            bounds = replace(outcome.question.bounds, processes=processes, sends=sends, sends_per_process=None)
+            self._search_guided_runs(bounds, unproved)
         has_stuck_call = outcome.long_runs is not None and outcome.long_runs.has_stuck_call  # it would be stuck again
         simulated = self._list_simulated()
         if simulated and not self._is_finished and not has_stuck_call and self.can_simulate():
             self.run_long(simulated, proved=outcome.proved)
         if has_crashes:
             self._search_larger_bounds(unproved)
-
-    def _enlarge(self, processes: int, sends: int) -> Bounds:
-        return replace(self.outcome.question.bounds, processes=processes, sends=sends, sends_per_process=None)
 
     def can_simulate(self) -> bool:
         """Return whether the long runs take all steps that matter. They call none of the model's hooks."""
@@ -291,14 +289,8 @@ class Searches:
             return
         outcome = self.outcome
         problem = replace(with_bounds(outcome.question, default), properties=(*properties, *self.also_sought))
-        # At their own bounds, the guided runs of `find_counterexample` begin with the very same random runs.
-        guided = [self._enlarge(*size) for size in SEARCH_BOUNDS]
-        larger = [
-            bound for bound in list_larger_bounds(problem, False)
-            if bound.hops or bound.runs > SEARCH_RUNS or bound.enlarge(default) not in guided
-        ]  # fmt: skip
         with LimitMonitor(Limits(seconds=self.seconds_left()), None) as watch:
-            samples = sample_beyond(problem, larger, 0, watch, self.on_text)
+            samples = sample_beyond(problem, list_larger_bounds(problem, False), 0, watch, self.on_text)
         raise_if_interrupted(watch.reason)
         for trace in (sample.failure for sample in samples if not sample.error):  # the guided runs report an error
             if trace and trace.violation:

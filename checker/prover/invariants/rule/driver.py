@@ -19,7 +19,7 @@ from precede.checker.support.stop_reason import INTERRUPTED
 from precede.checker.support.verdicts import Verdict
 from precede.proofs.framework.solver import defer_signals
 from ...trusted.symexec.context import ignoring_bookkeeping
-from ...trusted.symexec.errors import Location, UnprovableProperty, Unsupported
+from ...trusted.symexec.errors import Location, Unsupported
 from ...trusted.symexec.obstacles import blame_stored_input, suggest_loop_remedy
 from ...trusted.symexec.translation import rule_model
 from ...trusted.symexec.translation.algorithm import translate_direct
@@ -49,8 +49,6 @@ def prove_rule(
     `flags` are as in `explain_outcome`.
     """
     if outcome.verdict not in (Verdict.OPEN, Verdict.UNSUPPORTED) or outcome.stopped or not _may_have_rule(outcome):
-        return
-    if isinstance(outcome.outside, UnprovableProperty):  # the buffer is not the obstacle
         return
     started = time.monotonic()
     deadline = None if seconds is None else started + seconds - outcome.seconds
