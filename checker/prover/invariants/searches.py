@@ -285,7 +285,7 @@ class Searches:
         """Take the chains and random runs with which a plain `precede check` looks beyond its bound."""
         from precede.checker.search.beyond import list_larger_bounds, sample_beyond
 
-        if self._is_finished:
+        if self._is_finished or self.short_runs.violations:  # they only keep `prove` from passing what `check` fails
             return
         outcome = self.outcome
         problem = replace(with_bounds(outcome.question, default), properties=(*properties, *self.also_sought))
