@@ -202,7 +202,7 @@ def test_a_page_plays_its_run_and_links_each_statement_to_its_step(browser, page
 def test_the_pages_say_what_becomes_of_an_entry(browser, pages):
     for name, step, selector, said in [
         ("ks-section-4-4", 3, ".removals", "Ma → 2, 3, 4, 6, 8 in LOG loses 3, 4 and 8 by SND(3)"),
-        ("ks-section-4-4", 3, ".removals", "because it names no destination, and the newer Mb implies it."),
+        ("ks-figure-2", 8, ".removals", "because it names no destination, and the newer c1 implies it."),
         ("ks-section-4-4", 3, ".carried", "nothing of 1, 2, 3, 4, 5, 6, 7, 8, 10, 11"),
         ("ks-section-4-4-receipt", 13, ".removals", "The newer M21 implies the empty entry."),
         ("jang-type-2", 2, ".removals", "The new entry m1 → 3 loses 3 by R4"),
