@@ -12,7 +12,7 @@ import pytest
 
 from precede import check
 from precede.checker.cli import run
-from precede.checker.support.java import find_jar
+from precede.checker.support.java import find_jar, select_jar
 from precede.checker.tlc.common.values import parse_state
 from precede.checker.tlc.specs import spec_runner
 from precede.models import Packet, Signal, Step
@@ -71,7 +71,8 @@ def test_the_command_in_the_first_comment_finds_the_states_of_the_python_page(
     find_argument, found = spec_runner.find_stale_argument, []
     monkeypatch.setattr(spec_runner, "find_stale_argument", lambda formulas: found.append(find_argument(formulas)))
     assert run([*first_command(copied), "--json", "-"]) == 0
-    assert found == [None], "an argument with a prime makes precede search again, for a defect of older versions of TLC"
+    # For a defect that only older versions of TLC have, an argument with a prime would make precede search again.
+    assert found == ([None] if select_jar().is_old else [])
     tlc = json.loads(capsys.readouterr().out)
     page = getattr(import_module(f"precede.models.one_page.{name}"), CLASS_NAMES[name])
     as_written, as_sorted = (check(model, sends=sends, engine="states") for model in (page, with_sorted_dicts(page)))

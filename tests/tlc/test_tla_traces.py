@@ -194,7 +194,7 @@ def test_concurrent_messages_do_not_overtake_each_other():
 @pytest.mark.parametrize(
     ("command", "code"),
     [
-        *((f"export --to {format} -o out.txt", 0) for format in ("itf", "shiviz", "mermaid", "dot", "svg")),
+        *((f"export --to {format} -o out.txt", 0) for format in ("itf-py", "shiviz", "mermaid", "dot", "svg")),
         *(
             (command, 0)
             for command in ("show -v", "show --process bob", "draw -o -", "html -o -", "show --messages none")
