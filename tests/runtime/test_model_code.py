@@ -159,7 +159,8 @@ def test_the_digest_does_not_depend_on_built_in_code(monkeypatch):
 
 
 @pytest.mark.slow
-def test_released_stores_of_subclasses_of_built_in_models_are_recognised():
+def test_released_stores_of_subclasses_of_built_in_models_are_recognised(monkeypatch):
     """Their digests include the built-in code. If that must change, `model_code` has to supply its old text."""
+    monkeypatch.delitem(sys.modules, "mine", raising=False)  # another test's module would give `Mine` a source
     for name, digest in RELEASED["subclasses"].items():
         assert digest in ModelCode(subclass(CATALOG[name])).released_digests(), name
