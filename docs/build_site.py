@@ -78,7 +78,7 @@ def _convert_page(path: str, markdown: str) -> str:
     markdown = IMAGE.sub(r"[\g<0>](\1)", markdown)
     markdown = INCLUDED_FILE.sub(_include_file, markdown)
     if path == "README.md":
-        markdown = markdown.replace(" a playground ", " [a playground](playground/index.html) ", 1)
+        markdown = re.sub(r"\[a playground\]\(.*?\)", "[a playground](playground/index.html)", markdown)
     if path in MOVED_PAGES:
         markdown = f"---\nhide: [navigation]\n---\n{markdown}"  # its tab has no other page
     return markdown
