@@ -90,4 +90,5 @@ def test_a_write_to_an_object_that_the_heap_does_not_track_is_not_ignored():
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", TRANSLATORS)
 def test_the_model_without_such_code_is_translated(kind, monkeypatch):
-    translate({"kind": kind, "receive": "out.append(p.message)"}, monkeypatch)
+    encoding = translate({"kind": kind, "receive": "out.append(p.message)"}, monkeypatch)
+    assert encoding.receive if kind in ("direct", "rule") else encoding.handlers

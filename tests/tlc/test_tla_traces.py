@@ -211,6 +211,14 @@ def test_every_trace_command_works_or_refuses_in_one_line(command, code, tmp_pat
     assert capsys.readouterr().err.count("\n") == bool(code)
 
 
+def test_a_plain_itf_export_keeps_the_field_from_and_gives_one_line_of_advice(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    import_text(CHAT, tmp_path)
+    assert run(["trace", "export", "t.json", "--to", "itf", "-o", "out.txt"]) == 0
+    [advice] = capsys.readouterr().err.splitlines()
+    assert advice.endswith("give --to itf-py") and '"from": ' in (tmp_path / "out.txt").read_text()
+
+
 def test_control_characters_do_not_reach_the_terminal(tmp_path, capsys):
     import_text(CHAT.replace("question", "\x1b[2J\x07").replace("Ask", "\x1b]0;"), tmp_path)
     assert run(["trace", "show", "-v", str(tmp_path / "t.json")]) == 0

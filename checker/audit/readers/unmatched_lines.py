@@ -40,11 +40,8 @@ class UnmatchedReader:
         self._labels[self._position] = label
         self._mention = re.compile(build_label(label.rpartition(".")[2]), re.IGNORECASE)
         # An expression without a group for the partition or the topic may select one on purpose.
-        self._streams = {
-            name: {scan.get(name) for _, scan in scanned}
-            for name in ("partition", "topic")
-            if name not in self._labels.values()
-        }
+        ungrouped = [name for name in ("partition", "topic") if name not in self._labels.values()]
+        self._streams = {name: {scan.get(name) for _, scan in scanned} for name in ungrouped}
         positions = defaultdict(set)
         for one in head:
             if isinstance(one.content, str) and (scan := self._scan(one.content)):
@@ -61,11 +58,14 @@ class UnmatchedReader:
             return None
         if any((value := scan.get(name)) and value not in known for name, known in self._streams.items()):
             return None
-        names = re.findall(r"[A-Za-z][\w.-]*", line)  # a group without a label, such as `host`, has a known value
-        return {
-            group: scan.get(label) if label else next((name for name in names if name in self._values[group]), None)
-            for group, label in self._labels.items()
-        }
+        return {group: self._find_value(group, scan, line) for group in self._labels}
+
+    def _find_value(self, group: str, scan: Scan, line: str) -> str | None:
+        """Return a group's value in a line. Without a label, as for `host`, it is one that a match has had."""
+        if label := self._labels[group]:
+            return scan.get(label)
+        names = re.findall(r"[A-Za-z][\w.-]*", line)
+        return next((name for name in names if name in self._values[group]), None)
 
     def _scan(self, line: str) -> Scan | None:
         """Return the fields of a line if it has a position."""
@@ -78,8 +78,13 @@ class UnmatchedReader:
 def _find_label(group: str, scanned: Sequence[tuple[Mapping[str, str], Scan]]) -> str | None:
     """Return the field that has the value of a group in all these matches, preferably the one with its name."""
     having = [(groups[group], scan) for groups, scan in scanned if group in groups]
-    names = [group, *having[0][1].fields] if having else []
-    return next((name for name in names if all(scan.get(name) == value for value, scan in having)), None)
+    if not having:
+        return None
+    _, first_scan = having[0]
+    for name in (group, *first_scan.fields):
+        if all(scan.get(name) == value for value, scan in having):
+            return name
+    return None
 
 
 def _reports_failure(scan: Scan) -> bool:
