@@ -137,7 +137,7 @@ def _pack_python(folder: Path) -> None:
     if not answer["page"]:
         raise RuntimeError(f"under Pyodide, `{line}` drew no counterexample:\n{answer['reports'][0]['text']}")
     for pack in folder.glob("*.pack"):
-        pack.write_bytes(lzma.compress(pack.read_bytes(), preset=2))
+        pack.write_bytes(lzma.compress(pack.read_bytes()))
     (folder / "licences.txt").write_text("\n\n".join(_list_licences(wheels)), "utf-8")
 
 
