@@ -151,8 +151,8 @@ class _Attempt(NamedTuple):
 def record_unproved_queries() -> Iterator[list[terms.Term]]:
     """Fill a list, at the end of the block, with the negated conditions whose last attempt by Z3 has failed.
 
-    Each comes with the conjuncts of that attempt, and with those of the failed attempt that had the highest limit. A
-    later round of the search may give up after a first try with few conjuncts, which is false at any threshold.
+    Each comes with the conjuncts of that attempt, and with those of the failed attempts that had the highest limit and
+    the most conjuncts. A later round of the search may try few conjuncts or none, which is false at any threshold.
     """
     queries, attempts, solve = [], defaultdict(list), ConditionSolver.solve
 
@@ -167,9 +167,10 @@ def record_unproved_queries() -> Iterator[list[terms.Term]]:
     for key, (*earlier, last) in attempts.items():
         if not last.follows:
             queries.append(negate_condition(*key, last.conjuncts))
-            longer = [attempt for attempt in earlier if not attempt.follows and attempt.limit > last.limit]
-            if longer:
-                queries.append(negate_condition(*key, max(longer, key=lambda attempt: attempt.limit).conjuncts))
+            failed = [last, *(attempt for attempt in earlier if not attempt.follows)]
+            longest = max(failed, key=lambda attempt: attempt.limit)
+            strongest = max(failed, key=lambda attempt: len(attempt.conjuncts))
+            queries += [negate_condition(*key, one.conjuncts) for one in (longest, strongest) if one is not last]
 
 
 def has_late_counterexample(query: terms.Term, largest: int = 3, processes: int = 3) -> bool:
