@@ -48,6 +48,11 @@ def test_every_recorded_duration_belongs_to_a_test(pytestconfig):
     assert stale == [], "give these tests their new ids in tests/durations.txt, or delete the lines of removed ones"
 
 
+def test_no_id_has_the_path_of_the_checkout(request):
+    """The id decides the shard, so shards that run in different folders could all leave such a test out."""
+    assert [item.nodeid for item in request.session.items if str(ROOT) in item.nodeid] == []
+
+
 def test_a_sample_has_every_value_before_it_repeats_one_and_other_seeds_reach_all_cases():
     cases = {f"{model}-{bound}": {model, bound} for model in "abc" for bound in "123"}
     samples = [draw_cases(cases, 3, seed) for seed in range(20)]

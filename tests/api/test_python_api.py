@@ -38,7 +38,7 @@ class Eager(Model):
         return Step(Count(state.received + 1), delivered=(packet.message,))
 
 
-@pytest.mark.parametrize("model", [Eager, Eager(), f"{__file__}:Eager", "null"])
+@pytest.mark.parametrize("model", [Eager, Eager(), pytest.param(f"{__file__}:Eager", id="file"), "null"])
 def test_a_model_may_be_given_as_class_instance_file_or_name(model):
     result = check(model, sends=2, property="CausalOrder")
     assert not result.holds and not result and result.exit_code == 12

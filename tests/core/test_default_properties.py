@@ -26,7 +26,9 @@ class Heir(Unordered):
     pass
 
 
-@pytest.mark.parametrize("model", ["null", "partisan", "null@oldest", f"{CASES}/from_null.py:Numbered"])
+@pytest.mark.parametrize(
+    "model", ["null", "partisan", "null@oldest", pytest.param(f"{CASES}/from_null.py:Numbered", id="file")]
+)
 def test_a_model_without_causal_order_is_violated_although_its_source_does_not_claim_it(model):
     result = precede.check(model, sends=3 if model == "partisan" else 2)
     assert (result.exit_code, result.json["properties"]["CausalOrder"]["verdict"]) == (12, "violated")

@@ -70,7 +70,10 @@ def test_a_model_that_cannot_run_is_refused_with_the_reason(name):
         Core(name, me=1, processes=3)
 
 
-@pytest.mark.parametrize("model", ["ks", "jang", "gk", "sa", "rst", Careless, f"{runnable_models.__file__}:Careless"])
+@pytest.mark.parametrize(
+    "model",
+    ["ks", "jang", "gk", "sa", "rst", Careless, pytest.param(f"{runnable_models.__file__}:Careless", id="file")],
+)
 def test_an_answer_waits_for_its_question(model):
     group = overtake_question(model)
     assert delivered(group, 3) == []
