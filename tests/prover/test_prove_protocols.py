@@ -37,6 +37,8 @@ LATE_BUGS = [
 """Models that fail only in very large runs, each with what is still proved, and with a text of the report."""
 FALSE_AT_ANY_THRESHOLD = {"Blanking"}
 """Its buffer no longer holds the clock of a copy itself, so the false condition is one that lacks the threshold."""
+RETRIED_WITHOUT_CONJUNCTS = {"Stammering"}
+"""Z3 refutes its condition under all conjuncts. The later attempts have none, and so are false at any threshold."""
 
 
 @pytest.mark.slow
@@ -85,7 +87,7 @@ def test_a_bug_that_no_short_run_shows_makes_a_condition_false(model, proved):
 @pytest.mark.parametrize(("model", "proved", "named"), LATE_BUGS)
 @pytest.mark.usefixtures("without_counterexample_search")
 def test_the_induction_fails_for_a_bug_that_no_short_run_shows(model, proved, named):
-    with record_unproved_queries() as queries:
+    with record_unproved_queries(most_conjuncts=model in RETRIED_WITHOUT_CONJUNCTS) as queries:
         found = prove(getattr(protocols, model), sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
     assert any(map(has_small_model if model in FALSE_AT_ANY_THRESHOLD else has_late_counterexample, queries))

@@ -148,11 +148,12 @@ class _Attempt(NamedTuple):
 
 
 @contextmanager
-def record_unproved_queries() -> Iterator[list[terms.Term]]:
+def record_unproved_queries(*, most_conjuncts: bool = False) -> Iterator[list[terms.Term]]:
     """Fill a list, at the end of the block, with the negated conditions whose last attempt by Z3 has failed.
 
-    Each comes with the conjuncts of that attempt, and with those of the failed attempts that had the highest limit and
-    the most conjuncts. A later round of the search may try few conjuncts or none, which is false at any threshold.
+    Each comes with the conjuncts of that attempt, and with those of the failed attempt that had the highest limit. A
+    later round of the search may give up after a first try with few conjuncts, which is false at any threshold.
+    With `most_conjuncts`, each comes instead with the conjuncts of the failed attempt that had the most.
     """
     queries, attempts, solve = [], defaultdict(list), ConditionSolver.solve
 
@@ -165,12 +166,16 @@ def record_unproved_queries() -> Iterator[list[terms.Term]]:
     with patch.object(ConditionSolver, "solve", record):
         yield queries
     for key, (*earlier, last) in attempts.items():
-        if not last.follows:
+        if last.follows:
+            continue
+        if most_conjuncts:
+            failed = [attempt for attempt in (last, *earlier) if not attempt.follows]
+            queries.append(negate_condition(*key, max((attempt.conjuncts for attempt in failed), key=len)))
+        else:
             queries.append(negate_condition(*key, last.conjuncts))
-            failed = [last, *(attempt for attempt in earlier if not attempt.follows)]
-            longest = max(failed, key=lambda attempt: attempt.limit)
-            strongest = max(failed, key=lambda attempt: len(attempt.conjuncts))
-            queries += [negate_condition(*key, one.conjuncts) for one in (longest, strongest) if one is not last]
+            longer = [attempt for attempt in earlier if not attempt.follows and attempt.limit > last.limit]
+            if longer:
+                queries.append(negate_condition(*key, max(longer, key=lambda attempt: attempt.limit).conjuncts))
 
 
 def has_late_counterexample(query: terms.Term, largest: int = 3, processes: int = 3) -> bool:
