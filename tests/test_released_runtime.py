@@ -26,6 +26,7 @@ WITH_NODES = [
     "0.12-2b086250",
     "0.13-5302a803",
     "0.14-2bb22f6c",
+    "0.15-a2890072",
 ]
 CORES = {release: json.loads((RELEASED / release / "runtime-cores.json").read_text()) for release in WITH_NODES}
 PEERS = {1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003"}
@@ -106,18 +107,7 @@ def test_a_backup_of_version_2_sends_its_question(tmp_path):
     assert asyncio.run(receive_at_3()).payload == b"question"
 
 
-@pytest.mark.parametrize(
-    "release",
-    [
-        "0.8-5e63e0bb",
-        "0.9-adc1aefa",
-        "0.10-af6c6dc9",
-        "0.11-865e979f",
-        "0.12-2b086250",
-        "0.13-5302a803",
-        "0.14-2bb22f6c",
-    ],
-)
+@pytest.mark.parametrize("release", ["0.8-5e63e0bb", *WITH_NODES[1:]])
 def test_stored_nodes_finish_the_change_of_members_that_one_of_them_had_begun(release, tmp_path):
     folder = shutil.copytree(RELEASED / release / "changing", tmp_path / "nodes")
 
