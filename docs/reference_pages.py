@@ -36,7 +36,7 @@ def _describe_commands(command: click.Command, context: click.Context) -> Iterat
     if isinstance(command, click.Group):
         for name in command.list_commands(context):
             below = command.get_command(context, name)
-            if below is not None and not below.hidden:
+            if below is not None:
                 yield from _describe_commands(below, click.Context(below, context, name))
 
 

@@ -70,7 +70,7 @@ predecessors are delivered is eventually delivered."""
 
 OPEN: tuple[tuple[str, str], ...] = (
     ("C-GK-FC", "counts of pairs of events: functions of the checker (checker/papers/properties/gk_events.py) only"),
-    ("C-GK-SZ", "a count of the fields of a copy; sizes are measured by `precede sizes`"),
+    ("C-GK-SZ", "a count of the fields of a copy; sizes are measured by `precede check --sizes`"),
     (
         "C-KS-T8-any",
         "Theorem 8 for protocols that send no messages of their own, but do not name the messages a copy waits for: "

@@ -1,4 +1,4 @@
-"""Rules on imports beyond the layers, which import-linter checks (pyproject.toml): cycles, aliases, dynamic imports."""
+"""Rules on imports beyond the layers, which import-linter checks (pyproject.toml): cycles and dynamic imports."""
 
 import ast
 import re
@@ -10,7 +10,6 @@ import networkx
 import pytest
 
 from precede.checker.audit.readers.encodings import COMPRESSIONS
-from precede.checker.support.compat import read_aliases
 
 ROOT = Path(__file__).parent.parent
 CHECKER = "precede.checker."
@@ -52,7 +51,7 @@ def test_no_dynamic_import_goes_around_the_layers():
     which a build of Python may lack."""
     dynamic = re.compile(r"\b(import_module|__import__)\(")
     assert {name.removeprefix(CHECKER) for name, path in MODULES.items() if dynamic.search(path.read_text())} == {
-        "precede.models.catalog", "api", "entrance", "support.compat",
+        "precede.models.catalog", "entrance",
         "programs.injected.precede_host", "programs.injected.sitecustomize", "replicas.wrappers.runner", "core.claims",
         "replicas.wrappers.report_recorder", "benchmarks.plain_checker", "spark.shipping", "spark.worker_setup",
         "imports.files", "audit.readers.encodings",
@@ -65,26 +64,6 @@ def test_no_dynamic_import_goes_around_the_layers():
 def test_there_are_no_import_cycles():
     groups = networkx.strongly_connected_components(networkx.DiGraph(import_edges()))
     assert [group for group in groups if len(group) > 1] == []
-
-
-def test_no_source_imports_a_module_by_its_old_name():
-    present = {*MODULES, "precede.runtime"}  # that is checker/entrance/runtime.py
-    assert [(name, other) for name, other in import_edges() if other not in present] == []
-
-
-def test_nothing_in_the_project_uses_an_alias():
-    """Only the tests of released versions may name an old module."""
-    old = {name for name, (new, _) in read_aliases().items() if new != name}
-    files = [path for folder in ("checker", "proofs", "tests", "docs") for path in (ROOT / folder).rglob("*")]
-    found = {
-        (path.name, name)
-        for path in files
-        if path.suffix in (".py", ".md", ".toml")
-        and not re.search("released|compat", path.relative_to(ROOT).as_posix())
-        for name in re.findall(r"precede\.(?:checker|proofs)\.\w+", path.read_text())
-        if name in old
-    }
-    assert found == set()
 
 
 def test_the_checker_reaches_the_proofs_in_few_places():

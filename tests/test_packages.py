@@ -31,8 +31,8 @@ COMMANDS = {
     "check jang --scenario precede-examples/jang-type-5.txt": 0,
     "node python -o node.py": 0,
     "audit run.json": 12,
-    "findings": 0,
-    "readings MR-1a --quick --check": 0,
+    "claims --findings": 0,
+    "claims MR-1a --quick --check": 0,
     "tlc rst --sends 1": 0,
 }
 """Commands with their expected exit codes; 12 means that a property is violated."""

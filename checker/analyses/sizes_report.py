@@ -101,7 +101,11 @@ class SizesReport(JobResult):
 def record_largest_trace(problem: Problem, measured: SizeResult) -> Trace | None:
     """Return a shortest run to a largest packet; None if nothing was measured."""
     largest = measured.largest
-    return record_trace(problem.calls, problem.bounds, largest.schedule, source="precede sizes") if largest else None
+    return (
+        record_trace(problem.calls, problem.bounds, largest.schedule, source="precede check --sizes")
+        if largest
+        else None
+    )
 
 
 def format_statistics_rows(name: str, measured: PacketSizes) -> list[list[str]]:

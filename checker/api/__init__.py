@@ -6,24 +6,3 @@ returns the result; and the public function, such as `precede.check`, which turn
 calls the dispatcher. The commands call the same dispatchers. Nothing here prints, exits or imports Click. Engines are
 imported inside the functions, so that the command line starts quickly.
 """
-
-from __future__ import annotations
-
-from importlib import import_module
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from precede.checker.core.problem_options import Property
-    from precede.checker.support.options import several
-    from .model_check import check
-    from .results import Checked
-
-__all__ = ["Checked", "Property", "check", "several"]
-
-
-def __getattr__(name: str) -> Any:
-    """Load a public name on first use, so that one job does not import the others."""
-    if name not in __all__:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    module = "precede.checker.support.options" if name == "several" else f"{__name__}.model_check"
-    return getattr(import_module(module), name)

@@ -263,7 +263,8 @@ def _plan_tools(options: BenchOptions, processes: int, sends: int) -> BenchRepor
     from precede.checker.benchmarks.reports import ToolBenchmark
     from precede.checker.benchmarks.suite import CASES, Suite
     from precede.checker.core.loading import load_model
-    from precede.checker.tlc import require_expressible, require_specification
+    from precede.checker.core.tla_specs import require_expressible
+    from precede.checker.tlc.cross_check.configuration import require_specification
 
     if unknown := set(options.cases) - CASES.keys():
         raise UsageError(f"--case {min(unknown)}: the cases are {', '.join(CASES)}")

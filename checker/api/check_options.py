@@ -293,10 +293,7 @@ class CheckOptions(LimitOptions, ProblemOptions):
         mode = self.mode
         validate(self)
         if mode in ACCEPTED:
-            accepted = ACCEPTED[mode]
-            if self.search == "bfs":  # the default of earlier releases, so existing callers may pass it in any mode
-                accepted = accepted | {"search"}
-            refuse_other_options(self, accepted, f"cannot be used with {mode.value}")
+            refuse_other_options(self, ACCEPTED[mode], f"cannot be used with {mode.value}")
         if mode is not Mode.Z3:
             refuse_options(self, ["steps"], f"needs {Mode.Z3.value}")
         if mode is not Mode.DIRECTED and not self.strict:

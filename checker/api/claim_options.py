@@ -32,8 +32,6 @@ class ClaimsOptions:
         False, "Decide the readings of ambiguous steps instead of the claims.", keyword="readings"
     )
     both: bool = option(False, "Decide claims and readings; a run that both need is made once.", keyword="all")
-    fixed_kind: str | None = None
-    """Overrides `kind`, as the command `precede readings` does."""
 
     def __post_init__(self) -> None:
         validate(self)
@@ -41,8 +39,6 @@ class ClaimsOptions:
     @property
     def kind(self) -> str:
         """The rows of the registry among which the ids select: "claims", "readings" or "all"."""
-        if self.fixed_kind:
-            return self.fixed_kind
         names_claims = any(map(_is_claim_id, self.ids))
         names_readings = self.only_readings or not all(map(_is_claim_id, self.ids))
         if self.both or (names_claims and names_readings):

@@ -272,7 +272,7 @@ def run_spec_check(
     Given both, `print_line` gets the verdict of a violation before it is explained, and the result's text omits it.
     """
     from precede.checker.support.java import select_jar
-    from precede.checker.tlc import Simulation
+    from precede.checker.tlc.common.process import Simulation
     from precede.checker.tlc.specs.spec_progress import SpecProgress
     from precede.checker.tlc.specs.spec_runner import run_specification
     from precede.checker.tlc.specs.spec_setup import SpecRun
@@ -368,13 +368,15 @@ def _format_constants(given: Mapping[str, Any] | Iterable[str] | str) -> tuple[s
 
 def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -> CrossCheck:
     """Compare with TLC, let it take random walks, or write its input. Raises a PrecedeError for a mistake."""
-    from precede.checker.tlc import Simulation, list_temporal_formulas, require_expressible, require_symmetry
+    from precede.checker.core.tla_specs import require_expressible, require_symmetry
+    from precede.checker.tlc.common.process import Simulation
     from precede.checker.tlc.cross_check import job as cross_check
     from precede.checker.tlc.cross_check import specification as specs
     from precede.checker.tlc.cross_check.configuration import require_specification
     from precede.checker.tlc.cross_check.custom_specs import read_modules
     from precede.checker.tlc.cross_check.dict_forms import DictForms
     from precede.checker.tlc.cross_check.outcome import CrossCheck
+    from precede.checker.tlc.cross_check.runner import list_temporal_formulas
     from precede.checker.tlc.specs.spec_progress import SpecProgress
 
     # Nobody has tested a supplied specification, so all its states are compared, and its default bound is smaller.

@@ -85,7 +85,7 @@ def run_validation(
     """Let TLC check a trace. Raises a PrecedeError for a mistake, or if the model no longer has this run."""
     from precede.checker.core.model_calls import ModelCalls
     from precede.checker.core.trace.replay import load_trace_model, replay
-    from precede.checker.tlc import require_specification
+    from precede.checker.tlc.cross_check.configuration import require_specification
     from precede.checker.tlc.cross_check.trace_validation import validate_trace
 
     trace = load_trace(file)

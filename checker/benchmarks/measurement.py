@@ -30,11 +30,11 @@ from precede.checker.support.verdicts import Verdict
 from precede.checker.support.version import VERSION
 
 if TYPE_CHECKING:
-    from precede.checker.tlc import TlcResult
+    from precede.checker.tlc.cross_check.result import TlcResult
 
 BASELINE_BOUNDS = Bounds(processes=2, sends=1)
 """The smallest problem. Its memory is that of the interpreter and its libraries."""
-PRECEDE = (sys.executable, "-m", "precede.checker.cli")
+PRECEDE = (sys.executable, "-m", "precede")
 
 
 @dataclass(frozen=True)
@@ -206,7 +206,7 @@ def run_tlc_on(model: str, bounds: Bounds, workers: int, readings: Sequence[str]
     """Run TLC on the model's specification, checking the same properties as precede. `options` go to `run_tlc`."""
     from precede.checker.core.loading import load_model
     from precede.checker.core.properties import select_properties
-    from precede.checker.tlc import run_tlc
+    from precede.checker.tlc.cross_check.runner import run_tlc
 
     loaded = load_model(model, readings)
     result = run_tlc(model, loaded.readings, bounds, select_properties((), loaded.model), workers=workers, **options)

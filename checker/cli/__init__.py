@@ -27,7 +27,7 @@ from precede.checker.support.hooks import before_first_file, java_installers, no
 from precede.checker.support.progress import wrap_for_terminal
 from precede.checker.support.signals import raise_on_termination
 from precede.checker.support.version import VERSION
-from .commands import check as _check  # the name `check` is taken when somebody imports the released `cli.check`
+from .commands.check import check
 from .common.earlier_outputs import prepare_outputs, print_kept_files
 from .common.install_offers import offer_java
 from .help.pages import GroupedCommands, improve_help
@@ -65,8 +65,8 @@ Exit codes:
 def _load_commands() -> dict[str, click.Command]:
     from .commands.analyses import ablate, assumptions, compare, minimal
     from .commands.audit import audit
-    from .commands.bench import bench, growth
-    from .commands.claims import claims, findings, readings
+    from .commands.bench import bench
+    from .commands.claims import claims
     from .commands.explore import explore, query
     from .commands.learning import demo, step, teach
     from .commands.list_models import list_models
@@ -80,9 +80,8 @@ def _load_commands() -> dict[str, click.Command]:
     from .commands.warm_cache import warm_cache
 
     commands = (
-        list_models, _check.check, node, tlc, trace, step, teach, demo, bench, growth, ablate, assumptions, compare,
-        prove, minimal, claims, readings, findings, live_run, audit, study, explore, query, schema, warm_cache,
-        *_check.ALIASES.values(),
+        list_models, check, node, tlc, trace, step, teach, demo, bench, ablate, assumptions, compare,
+        prove, minimal, claims, live_run, audit, study, explore, query, schema, warm_cache,
     )  # fmt: skip
     for command in commands:
         improve_help(command, str(command.name))
@@ -96,7 +95,7 @@ class _LazyCommands(GroupedCommands):
     commands = property(lambda self: _load_commands(), lambda self, empty: None)  # type: ignore[assignment]
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        return _check.check if cmd_name == "check" else super().get_command(ctx, cmd_name)
+        return check if cmd_name == "check" else super().get_command(ctx, cmd_name)
 
 
 @click.group(
@@ -114,7 +113,7 @@ def cli() -> None:
 
 
 improve_help(cli, "")
-improve_help(_check.check, "check")
+improve_help(check, "check")
 
 
 def run(arguments: Sequence[str] | None = None) -> int:

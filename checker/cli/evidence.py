@@ -26,7 +26,7 @@ from precede.checker.papers.tasks import Task
 from precede.checker.support.errors import ConfigurationError, PrecedeError
 from precede.models.references import split_file_reference
 from .commands.analyses import compare, minimal
-from .commands.check import ALIASES, parse_check
+from .commands.check import parse_check
 from .commands.prove import prove
 from .commands.study import study
 from .common.options import parse_values
@@ -47,16 +47,16 @@ def build_task(row: RegistryRow, evidence: Evidence) -> Task:
     key = evidence.run, evidence.against, claims, checks_every_call()
     try:
         if key not in _cached_tasks:
-            _cached_tasks[key] = BUILDERS[evidence.engine](evidence)
+            _cached_tasks[key] = BUILDERS[evidence.run.split()[0]](evidence)
         return _cached_tasks[key]
     except (click.ClickException, PrecedeError) as error:
         text = error.format_message() if isinstance(error, click.ClickException) else str(error)
         raise ConfigurationError(f"{row.id}, `{evidence.run}`: {text}") from None
 
 
-def _parse_check(words: list[str], name: str = "check") -> CheckOptions:
-    """Parse a command line of `check` or its alias `name`, whose relative paths start at `PACKAGE`."""
-    options = parse_check(words, name)
+def _parse_check(words: list[str]) -> CheckOptions:
+    """Parse a command line of `check`, whose relative paths start at `PACKAGE`."""
+    options = parse_check(words)
     path, model = split_file_reference(str(options.model)) or ("", "")
     if path.endswith(".py") and Path(path).resolve() != (PACKAGE / path).resolve():
         options = replace(options, model=f"{PACKAGE / path}:{model}")
@@ -64,7 +64,7 @@ def _parse_check(words: list[str], name: str = "check") -> CheckOptions:
 
 
 def _build_check(evidence: Evidence) -> Task:
-    return check_task(_parse_check(evidence.arguments, evidence.engine))
+    return check_task(_parse_check(evidence.arguments))
 
 
 def _build_behaviour(evidence: Evidence) -> Task:
@@ -123,7 +123,7 @@ def _build_study(evidence: Evidence) -> Task:
 
 
 BUILDERS: dict[str, Callable[[Evidence], Task]] = {
-    **dict.fromkeys(("check", "silence", *ALIASES), _build_check),
+    "check": _build_check,
     "behaviour": _build_behaviour,
     "compare": _build_compare,
     "prove": _build_prove,

@@ -16,7 +16,6 @@ from collections.abc import Sequence
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from precede.checker.support.compat import serve_aliases
 from precede.checker.support.hooks import (
     error_renderers,
     evidence_parsers,
@@ -266,8 +265,6 @@ def _let_signals_cancel_proofs() -> None:
     installed.append(Cancellation(defer_interrupts, deliver_interrupts, cancel_on_signal))
 
 
-for _package in ("checker", "checker.support", "proofs"):  # keeps the module paths of earlier releases importable
-    serve_aliases(import_module(f"precede.{_package}"))
 # Lower layers may not import the viewer, programs or the command line, so they call them through these lists.
 html_renderers.append(_render_html)
 error_renderers.append(_render_error)
@@ -275,4 +272,4 @@ page_renderers.append(_render_page)
 program_checkers.append(_check_program)
 problem_parsers.append(_parse_problem)
 evidence_parsers.append(_parse_evidence)
-_let_signals_cancel_proofs()  # after the aliases, which must see all further imports of precede
+_let_signals_cancel_proofs()

@@ -22,8 +22,10 @@ from precede.checker.core.result import Result
 from precede.checker.core.trace import Trace, read_trace, write_trace
 from precede.checker.output.viewer import build_document, render_page
 from precede.checker.papers.tasks import fast_java_startup
-from precede.checker.render import chart_of, draw_diagram, draw_text
+from precede.checker.render.renderer import draw_diagram
 from precede.checker.render.report import describe_bounds, fit_lines, format_table
+from precede.checker.render.text import draw_text
+from precede.checker.render.trace_chart import chart_of
 from precede.checker.search.dispatch import check_problem
 from precede.checker.search.outcome import CheckOutcome
 from precede.checker.spark.installation import find_java_need
@@ -38,8 +40,9 @@ from precede.checker.support.options import FilePath, require_allowed
 from precede.checker.support.progress import ProgressLine
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict
-from precede.checker.tlc import compare_results, run_tlc
+from precede.checker.tlc.cross_check.comparison import compare_results
 from precede.checker.tlc.cross_check.report import format_side_by_side
+from precede.checker.tlc.cross_check.runner import run_tlc
 
 MODELS = ("rst", "ks", "jang")
 CHECK_BOUNDS = Bounds(processes=3, sends=4)

@@ -112,7 +112,7 @@ def find_rows(options: ClaimsOptions) -> list[RegistryRow]:
 
 def find_listed_rows(options: ClaimsOptions) -> list[RegistryRow]:
     """Like `find_rows`, but the name of a paper's model, such as ks, selects that paper's claims and readings."""
-    if options.fixed_kind or options.only_readings:
+    if options.only_readings:
         return find_rows(options)
     ids: list[str] = []
     for word in options.ids:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from precede.checker.core.trace import Trace, write_trace
-from precede.checker.render import draw_diagram
+from precede.checker.render.renderer import draw_diagram
 from precede.checker.search.directed.scenario_export import format_scenario
 from precede.checker.support.files import write_text
 from .session import DecidedRow

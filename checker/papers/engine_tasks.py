@@ -97,7 +97,7 @@ class CheckTask(ProblemTask):
 
 @dataclass(frozen=True)
 class DirectedSearchTask(ProblemTask):
-    """`precede seek`: a guided random search. It can find violations, but cannot show that a property holds."""
+    """`precede check --search directed`: a guided random search, which cannot show that a property holds."""
 
     runs: int
     seed: int
@@ -155,7 +155,7 @@ class StarvationTask(ProblemTask):
 
 @dataclass(frozen=True)
 class SizesTask(ProblemTask):
-    """`precede sizes`: measures the largest packets and signals, in units and bytes."""
+    """`precede check --sizes`: measures the largest packets and signals, in units and bytes."""
 
     limits: Limits
 
@@ -177,7 +177,7 @@ class SizesTask(ProblemTask):
                 continue
             trace = None
             if found.largest and found.largest.measure == name:
-                trace = partial(record_trace, calls, bounds, found.largest.schedule, source="precede sizes")
+                trace = partial(record_trace, calls, bounds, found.largest.schedule, source="precede check --sizes")
             outcomes[name] = Outcome(
                 "measured" if found.complete else Verdict.INCOMPLETE,
                 figure=sizes.largest if found.complete else None,
@@ -190,7 +190,7 @@ class SizesTask(ProblemTask):
 
 @dataclass(frozen=True)
 class BmcTask(Task):
-    """`precede bounded`: bounded model checking with Z3, which finds a shortest violation within `steps` steps."""
+    """`precede check --engine z3`: bounded model checking, which finds a shortest violation within `steps` steps."""
 
     calls: ModelCalls
     bounds: Bounds

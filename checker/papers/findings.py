@@ -84,10 +84,10 @@ def introduction_lines(rows: Sequence[RegistryRow]) -> Iterator[str]:
     yield "# Findings\n"
     counts = f"{claimed} claims of the papers and {len(rows) - claimed} ways to read what they leave open"
     yield f"{counts}, decided. Every verdict is decided anew by\n"
-    yield "    precede claims --check        # the claims, against what this page says"
-    yield "    precede readings --check      # the readings"
-    yield "    precede readings KS-3         # one row, with its evidence\n"
-    yield "This page is written by `precede findings -o FILE` and is not edited by hand. Its words:\n"
+    yield "    precede claims --check               # the claims, against what this page says"
+    yield "    precede claims --readings --check    # the readings"
+    yield "    precede claims KS-3                  # one row, with its evidence\n"
+    yield "This page is written by `precede claims --findings -o FILE` and is not edited by hand. Its words:\n"
     for word, meaning in VERDICT_GLOSSARY:
         yield f"- **{word}**: {meaning}."
     yield ""
@@ -155,7 +155,7 @@ def row_bullet(row: RegistryRow, parse_task: TaskParser) -> Iterator[str]:
 def readings_section(rows: Iterable[RegistryRow], parse_task: TaskParser) -> Iterator[str]:
     """Yield the section with the table of all readings."""
     yield "## Every reading\n"
-    yield "Each is the model with this one reading changed from its defaults; `precede readings ID` says more.\n"
+    yield "Each is the model with this one reading changed from its defaults; `precede claims ID` says more.\n"
     cells = []
     for row in rows:
         if not row.is_claim:

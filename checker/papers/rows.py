@@ -10,7 +10,9 @@ from precede.checker.support.shell import format_command
 from precede.models import Model
 from precede.models.catalog import CATALOG
 
-EVIDENCE_COMMANDS = ("check", "prove", "bounded", "compare", "behaviour", "minimal", "sizes", "seek", "tlc", "study")
+EVIDENCE_COMMANDS = ("check", "prove", "compare", "behaviour", "minimal", "tlc", "study")
+CHECK_MODES = {"--silence": "silence", "--sizes": "sizes", "--engine z3": "bounded", "--search directed": "seek"}
+"""The options that make `check` another kind of evidence, each with the name of that kind."""
 """The possible first words of an evidence command. All but `behaviour` are commands of precede."""
 
 ASPECTS = ("causal order", "delivery", "exactness", "false waits", "size bound")
@@ -79,9 +81,8 @@ class Evidence:
 
     @property
     def engine(self) -> str:
-        """The first word of the command; "silence" for `check --silence`, which measures sender starvation."""
-        words = self.run.split()
-        return "silence" if "--silence" in words else words[0]
+        """The kind of evidence: one of `CHECK_MODES`, or else the first word of the command."""
+        return next((kind for option, kind in CHECK_MODES.items() if option in self.run), self.run.split()[0])
 
     @property
     def decides(self) -> bool:

@@ -198,7 +198,9 @@ def build_counterexample(calls: ModelCalls, bounds: Bounds, finding: Finding) ->
 
 def record_schedule(calls: ModelCalls, bounds: Bounds, property: str, witness: Counterexample) -> Trace:
     """Record the counterexample as a trace."""
-    return record_trace(calls, bounds, witness.schedule, property=property, witness=witness, source="precede bounded")
+    return record_trace(
+        calls, bounds, witness.schedule, property=property, witness=witness, source="precede check --engine z3"
+    )
 
 
 def execute_steps(calls: ModelCalls, bounds: Bounds, steps: Sequence[FoundStep]) -> tuple[Schedule, Run]:

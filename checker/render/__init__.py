@@ -13,26 +13,3 @@ that is received but not delivered (it is held). Arrows and bars that would over
 receipt or loss is *inferred* if it is only a guess, as in some runs of TLA+ specifications. Pictures are measured in
 pixels, with y downwards.
 """
-
-from types import ModuleType
-from typing import TYPE_CHECKING
-
-from precede.checker.support.lazy_exports import export_lazily
-
-if TYPE_CHECKING:
-    from .chart import Arrow, Chart, Row, Wait
-    from .renderer import draw_diagram
-    from .text import draw_text
-    from .trace_chart import chart_of
-
-__all__ = ["Arrow", "Chart", "Row", "Wait", "chart_of", "draw_diagram", "draw_text"]
-
-
-def _import_diagrams() -> list[ModuleType]:
-    """Import the diagrams on first use. Every check imports `report`, and most draw nothing."""
-    from . import chart, renderer, text, trace_chart
-
-    return [chart, renderer, text, trace_chart]
-
-
-__getattr__ = export_lazily(__name__, __all__, _import_diagrams)

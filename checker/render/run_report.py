@@ -21,9 +21,9 @@ from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.failure import Failure, format_frames
 from precede.checker.core.trace.text import heading_lines, run_lines
 from precede.checker.core.trace.values import printable
-from . import chart_of, draw_text
 from .report import fit_lines
-from .text import MAX_ROWS
+from .text import MAX_ROWS, draw_text
+from .trace_chart import chart_of
 
 MAX_VIEW_LENGTH = 600
 MAX_ARGUMENTS_LENGTH = 120

@@ -1,1 +1,1 @@
-"""Foundation layer: errors, files, progress, JSON formats, import aliases and the loader of compiled kernels."""
+"""Foundation layer: errors, files, progress, JSON formats and the loader of compiled kernels."""

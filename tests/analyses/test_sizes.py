@@ -1,4 +1,4 @@
-"""Tests of `precede sizes`, which measures the control information of all packets that are reachable within a bound.
+"""Tests of `precede check --sizes`, which measures the control information of all packets within a bound.
 
 Sizes are in bytes and in units, the model's own measure: counters for "rst", and facts (dependency records) for "ks".
 """
@@ -128,7 +128,7 @@ def test_a_stopped_search_is_incomplete_and_shows_no_largest():
 
 def test_the_command_prints_writes_and_traces_the_largest(capsys, tmp_path):
     trace = tmp_path / "x.json"
-    assert run(["sizes", "ks", "--sends", "2", "--trace", str(trace), "--json", "-"]) == 0
+    assert run(["check", "--sizes", "ks", "--sends", "2", "--trace", str(trace), "--json", "-"]) == 0
     document = json.loads(capsys.readouterr().out)
     assert set(document) == {path for path in formats.SIZES.fields if "." not in path} | {"format", "version"}
     for part in ("packets", "packets.bytes", "largest", "signals"):
@@ -140,18 +140,18 @@ def test_the_command_prints_writes_and_traces_the_largest(capsys, tmp_path):
     assert [step["label"] for step in json.loads(trace.read_text())["steps"]] == document["largest"]["steps"]
     assert run(["trace", "replay", str(trace)]) == 0
     capsys.readouterr()
-    assert run(["sizes", "ks", "--sends", "2"]) == 0
+    assert run(["check", "--sizes", "ks", "--sends", "2"]) == 0
     assert "a shortest run to a packet of" in capsys.readouterr().out
-    assert run(["sizes", "ks", "--max-states", "50"]) == 3
-    assert run(["sizes", "ks", "--property", "CausalOrder"]) == 2
+    assert run(["check", "--sizes", "ks", "--max-states", "50"]) == 3
+    assert run(["check", "--sizes", "ks", "--property", "CausalOrder"]) == 2
 
 
-@pytest.mark.parametrize("command", ["sizes", "compare"])
+@pytest.mark.parametrize("command", ["check", "compare"])
 def test_the_result_is_incomplete_if_nothing_is_sent(tmp_path, capsys, command):
     (tmp_path / "mute.py").write_text(
         "from precede.models.rst import RST\nclass Mute(RST):\n    def send(self, state, message): return None\n"
     )
-    models = [f"{tmp_path / 'mute.py'}:Mute", *(["rst"] if command == "compare" else [])]
+    models = [f"{tmp_path / 'mute.py'}:Mute", "rst" if command == "compare" else "--sizes"]
     assert run([command, *models, "--sends", "1", "--json", "-"]) == 3
     document = json.loads(capsys.readouterr().out)
     assert document["exit_code"] == 3 and "so nothing was" in document["notes"][0]

@@ -1,4 +1,4 @@
-"""Tests of `precede growth` and `precede bench`, mostly with fake measurements.
+"""Tests of `precede bench --sends 1..N` and `precede bench`, mostly with fake measurements.
 
 `growth` tabulates how a check grows with the number of sends, for each engine ("states" or "histories"). The table must
 appear if at least one engine gives a result, and timings must exclude kernel compilation.
@@ -36,16 +36,16 @@ def fake_results(monkeypatch):
 
 
 def rows(capsys, *arguments, code=0):
-    """Run `precede growth` and return (sends, engine, verdict) for each row of its table."""
-    assert run(["growth", *arguments, "--json", "-"]) == code
+    """Run `precede bench --sends 1..N` and return (sends, engine, verdict) for each row of its table."""
+    assert run(["bench", *arguments, "--json", "-"]) == code
     return [(r["sends"], r["engine"], r["verdict"]) for r in json.loads(capsys.readouterr().out)["rows"]]
 
 
 def test_an_engine_that_does_not_apply_says_so_in_its_row(capsys, fake_results):
     fake_results[0]["histories"] = benchmark.ChildFailed("--engine histories does not apply: with fifo channels ...", 2)
-    found = rows(capsys, "rst", "--sends", "2", "--engine", "histories", "--engine", "states")
+    found = rows(capsys, "rst", "--sends", "1..2", "--engine", "histories", "--engine", "states")
     assert found == [(1, "histories", "not applicable"), (1, "states", "holds"), (2, "states", "holds")]
-    assert run(["growth", "rst", "--sends", "1"]) == 0
+    assert run(["bench", "rst", "--sends", "1..1"]) == 0
     assert "histories, not applicable with 1 send: --engine histories does not apply" in capsys.readouterr().out
 
 
@@ -53,20 +53,20 @@ def test_a_failing_engine_does_not_affect_the_others(capsys, fake_results):
     fake_results[0]["histories"] = benchmark.ChildFailed(
         "Mine.receive raised KeyError - this call may not occur in any real run", 75
     )
-    found = rows(capsys, "rst", "--sends", "1", "--engine", "histories", "--engine", "states", code=75)
+    found = rows(capsys, "rst", "--sends", "1..1", "--engine", "histories", "--engine", "states", code=75)
     assert found == [(1, "histories", "failed"), (1, "states", "holds")]
 
 
 def test_failure_of_all_engines_is_a_one_line_error(capsys, fake_results):
     for engine in ("histories", "histories by symmetry", "states"):
         fake_results[0][engine] = benchmark.ChildFailed("Mine.start raised KeyError: 1", 75)
-    assert run(["growth", "rst", "--sends", "3"]) == 75
+    assert run(["bench", "rst", "--sends", "1..3"]) == 75
     assert capsys.readouterr() == ("", "precede: Mine.start raised KeyError: 1\n")
 
 
 def test_a_property_left_undecided_does_not_end_the_series(capsys, fake_results):
     fake_results[0]["histories"] = DEFAULT_RESULT | {"verdict": "incomplete", "complete": False}
-    found = rows(capsys, "rst", "--sends", "2", "--engine", "histories")
+    found = rows(capsys, "rst", "--sends", "1..2", "--engine", "histories")
     assert found == [(1, "histories", "incomplete"), (2, "histories", "incomplete")]
 
 
@@ -74,7 +74,7 @@ def test_a_property_left_undecided_does_not_end_the_series(capsys, fake_results)
     ("bss", "broadcast", "unordered"), ("gk", "multicast", "fifo"), ("synchronous", "unicast", "rendezvous"),
 ])  # fmt: skip
 def test_growth_uses_the_destinations_and_channel_of_the_model(fake_results, model, dests, channel):
-    assert run(["growth", model, "--sends", "1", "--engine", "states"]) == 0
+    assert run(["bench", model, "--sends", "1..1", "--engine", "states"]) == 0
     (command,) = fake_results[1]
     assert command[command.index("--dests") + 1] == dests
     assert command[command.index("--channel") + 1] == channel

@@ -179,9 +179,7 @@ def test_memory_sizes_are_parsed(size, expected):
 
 def precede(*arguments, **settings):
     """Run the command in a subprocess."""
-    return subprocess.run(
-        [sys.executable, "-m", "precede.checker.cli", *arguments], capture_output=True, text=True, **settings
-    )
+    return subprocess.run([sys.executable, "-m", "precede", *arguments], capture_output=True, text=True, **settings)
 
 
 def test_help_loads_nothing_heavy():
@@ -203,7 +201,7 @@ def test_pipes_get_no_colour_and_no_progress():
 
 
 def test_a_broken_pipe_is_quiet():
-    command = f"{shlex.quote(sys.executable)} -m precede.checker.cli list | true"
+    command = f"{shlex.quote(sys.executable)} -m precede list | true"
     done = subprocess.run(["bash", "-c", f"{command}; exit ${{PIPESTATUS[0]}}"], capture_output=True, text=True)
     assert (done.stderr, done.returncode) == ("", 141)
 
@@ -212,9 +210,7 @@ def test_a_broken_pipe_is_quiet():
 @needs_linux
 def test_a_full_disk_is_one_line():
     with open("/dev/full", "w") as full:
-        done = subprocess.run(
-            [sys.executable, "-m", "precede.checker.cli", "list"], stdout=full, stderr=subprocess.PIPE, text=True
-        )
+        done = subprocess.run([sys.executable, "-m", "precede", "list"], stdout=full, stderr=subprocess.PIPE, text=True)
     assert done.returncode == 153 and done.stderr == "precede: No space left on device\n"
     done = precede("check", "rst", *SMALL, "--json", "/dev/full")
     assert done.returncode == 153 and done.stderr == "precede: /dev/full: cannot be written: No space left on device\n"

@@ -77,7 +77,7 @@ def test_a_trace_that_cannot_be_written_leaves_the_result_and_the_json(capsys, t
 
 
 def test_trace_and_json_are_written_despite_a_broken_pipe(tmp_path):
-    command = f"{shlex.quote(sys.executable)} -m precede.checker.cli {' '.join(VIOLATING_CHECK)} "
+    command = f"{shlex.quote(sys.executable)} -m precede {' '.join(VIOLATING_CHECK)} "
     command += "--trace t.json --json found.json | true"
     done = subprocess.run(["bash", "-c", command], cwd=tmp_path, capture_output=True, text=True)
     assert done.stderr == ""
@@ -111,7 +111,7 @@ def test_more_sends_than_the_engine_can_number_are_refused(capsys):
 def test_a_terminal_without_unicode_gets_escapes(mine):
     environment = os.environ | {"PYTHONIOENCODING": "ascii", "LC_ALL": "C"}
     done = subprocess.run(
-        [sys.executable, "-m", "precede.checker.cli", "check", f"{mine}:Mine", "--sends", "2", "-v"],
+        [sys.executable, "-m", "precede", "check", f"{mine}:Mine", "--sends", "2", "-v"],
         capture_output=True, text=True, env=environment,
     )  # fmt: skip
     assert done.returncode == 12 and "state = \\xe9" in done.stdout and ">X" in done.stdout
@@ -127,7 +127,7 @@ def test_without_a_command_the_help_is_printed_as_it_is(capsys, arguments):
 @pytest.mark.slow
 @pytest.mark.parametrize(("closed", "arguments", "code"), [(1, "list", 0), (1, "nonsense", 2), (2, "nonsense", 2)])
 def test_a_closed_stream_is_no_bug(closed, arguments, code):
-    command = f"{shlex.quote(sys.executable)} -m precede.checker.cli {arguments} {closed}>&-"
+    command = f"{shlex.quote(sys.executable)} -m precede {arguments} {closed}>&-"
     done = subprocess.run(["bash", "-c", command], capture_output=True, text=True)
     assert done.returncode == code and "Traceback" not in done.stderr and "bug" not in done.stderr
 
@@ -167,7 +167,7 @@ def test_an_interrupt_ends_the_whole_demonstration(capsys, tmp_path, monkeypatch
 
 
 def test_an_interrupt_of_tlc_ends_the_benchmark_and_keeps_what_was_measured(capsys, tmp_path, monkeypatch):
-    monkeypatch.setattr("precede.checker.tlc.run_tlc", lambda *_, **__: InterruptedResult())
+    monkeypatch.setattr("precede.checker.tlc.cross_check.runner.run_tlc", lambda *_, **__: InterruptedResult())
     measured = benchmark.Measurement("rst", "precede", 1906, 3273, 1.0, 200_000_000, 100.0)
     monkeypatch.setattr(benchmark, "measure_precede", lambda *_: measured)
     monkeypatch.setattr(benchmark, "measure_default_engine", lambda *_: benchmark.Timing("holds"))

@@ -1,8 +1,4 @@
-"""Tests of the command line's layout: modes that replace hidden commands, grouped help, shell completion.
-
-A mode is an option, such as `check --sizes`, that does the job of a command that the help no longer lists (`sizes`). A
-claim is a statement of a paper.
-"""
+"""Tests of the command line's layout: modes such as `check --sizes`, grouped help, and shell completion."""
 
 import json
 import re
@@ -14,32 +10,10 @@ from precede.checker.cli import cli, run
 from precede.checker.cli.help.pages import COMMAND_GROUPS, COMMON_OPTIONS
 from precede.models.catalog import CLASSES
 
-VOLATILE_FIELDS = re.compile(r'"\w*(seconds|memory|factor)\w*": [\d.e-]+|"explanation": .*')
-"""JSON fields that differ between runs: measurements, and which shortest counterexample Z3 picks."""
-
 
 def run_and_capture(line, capsys):
     code = run(line.split())
     return code, capsys.readouterr().out
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("mode", "command", "rest", "code"),
-    [
-        ("check --engine z3", "bounded", "rst --reading RST-1b --steps 4 --property CausalOrder --json -", 12),
-        ("check --search directed", "seek", "rst --runs 20 --seed 3 --lose 1 --property CausalOrder --json -", 3),
-        ("check --sizes", "sizes", "ks --sends 2 --json -", 0),
-        ("bench --sends 2..2", "growth --from 2 --sends 2", "rst --engine states --json -", 0),
-        ("claims --readings", "readings", "--list", 0),
-        ("claims", "readings", "RST-1b --quick --check --json -", 0),
-        ("claims --findings", "findings", "", 0),
-    ],
-)
-def test_a_mode_prints_the_same_as_its_hidden_command(mode, command, rest, code, capsys):
-    new, old = run_and_capture(f"{mode} {rest}", capsys), run_and_capture(f"{command} {rest}", capsys)
-    assert new[0] == old[0] == code
-    assert VOLATILE_FIELDS.sub("", new[1]) == VOLATILE_FIELDS.sub("", old[1]) != ""
 
 
 @pytest.mark.parametrize(
@@ -100,7 +74,7 @@ def test_claims_and_readings_are_decided_together(capsys):
 
 def test_the_help_lists_every_visible_command_in_one_group(capsys):
     grouped = [name for commands in COMMAND_GROUPS.values() for name in commands]
-    assert sorted(grouped) == sorted(name for name, command in cli.commands.items() if not command.hidden)
+    assert sorted(grouped) == sorted(cli.commands)
     assert re.findall(r"^  ([a-z][a-z-]+)  +[A-Z]", run_and_capture("--help", capsys)[1], re.MULTILINE) == grouped
 
 

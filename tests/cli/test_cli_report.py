@@ -17,8 +17,8 @@ from precede.checker.render.report import (
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.progress import ProgressLine, format_bytes, format_progress
-from precede.checker.tlc import TlcResult
 from precede.checker.tlc.cross_check.report import format_comparison
+from precede.checker.tlc.cross_check.result import TlcResult
 
 
 def make_result(*properties, complete=True, stopped=None, **others):

@@ -65,7 +65,7 @@ def ending(tmp_path, monkeypatch):
 
 
 def start_command(*arguments):
-    command = [sys.executable, "-m", "precede.checker.cli", *arguments]
+    command = [sys.executable, "-m", "precede", *arguments]
     return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
 
@@ -90,8 +90,8 @@ def test_any_exception_of_a_model_is_a_one_line_error(ending, capsys, engine, wh
 def test_a_generator_exit_anywhere_else_is_one_line(ending, capsys, where, code):
     model = ending(where, "raise GeneratorExit")
     given = ["--property", model.replace("Mine", "fine")] if where == "fine" else []
-    command = "sizes" if where == "control_units" else "check"
-    assert run([command, model, "--sends", "1", *given]) == code
+    mode = ["--sizes"] if where == "control_units" else []
+    assert run(["check", model, "--sends", "1", *mode, *given]) == code
     assert capsys.readouterr().err.count("\n") == 1
 
 

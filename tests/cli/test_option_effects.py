@@ -188,8 +188,6 @@ SLOW_MODES = [
     ),
     Mode("claims --list"),
     Mode("claims --findings", {"--pages": "pages"}),
-    Mode("readings RST-1b --list"),
-    Mode("findings"),
     Mode("audit log.csv", {"--model": "rst"}, NO_SPARK | NO_PARSER | NO_REPLICAS | NO_DIAGRAM | ONE_RUN),
     Mode("audit log.csv --follow", unseen=ONE_LOG | NO_DIAGRAM),
     Mode(
@@ -261,7 +259,6 @@ SLOW_MODES = [
     Mode("bench rst --sends 1..2", {"--sends": "1..3"}, NOT_REACHED, BENCHMARKS),
     Mode("bench --runtime", unseen=NOT_REACHED, stops_at=BENCHMARKS),
     Mode("bench --audit spans", unseen=NOT_REACHED, stops_at=BENCHMARKS),
-    Mode("growth rst", {"--from": "2"}, NOT_REACHED, BENCHMARKS),
     Mode(
         "tlc rst --sends 2 --write-spec spec",
         {"--write-spec": "other"},

@@ -73,7 +73,7 @@ def test_exploring_the_scenario_finds_the_violation_again(id):
 
 def test_every_row_refuted_by_a_run_has_a_stored_counterexample():
     """To write missing files, run `precede claims --witnesses checker/papers/counterexamples`, and the same with
-    `precede readings`."""
+    `precede claims --readings`."""
     runs = {id: run for id, row in REFUTED.items() if (run := main_evidence(row)) is not None}
     by_a_run = [id for id, run in runs.items() if any(e.verdict == "violated" for e in run.expect.values())]
     missing_ids = [id for id in by_a_run if not find_stored_trace(id)]

@@ -14,8 +14,8 @@ from precede.checker.papers.tasks import TaskContext
 from precede.checker.support.portable import use_workers
 
 TOP = PACKAGE_FOLDERS["precede.checker"].parent
-HOOKS = {TOP / "checker/support/compat.py", TOP / "checker/support/signals.py"}
-"""The package installs these for old import paths and for Ctrl-C. They cannot change a result."""
+HOOKS = {TOP / "checker/support/signals.py"}
+"""The package installs this for Ctrl-C. It cannot change a result."""
 
 
 def make_task(command, name):
@@ -98,12 +98,12 @@ def test_every_task_of_the_registry_declares_its_dependencies():
     [
         *EXAMPLES.values(),
         ("check rst@any --sends 2 --engine states", "Delivery"),
-        ("seek rst --reading RST-1b", "CausalOrder"),
+        ("check rst --search directed --reading RST-1b", "CausalOrder"),
         ("check cykas --sends 2 --silence 1", "silence ends"),
-        ("sizes jang --sends 2", "units"),
+        ("check jang --sizes --sends 2", "units"),
         ("compare ks jang --sends 2", "deliveries"),
         ("behaviour rst --reading RST-1b --sends 2", "behaviour"),
-        ("bounded ks --steps 3", "CausalOrder"),
+        ("check ks --engine z3 --steps 3", "CausalOrder"),
         ("minimal ks --sends 1", "minimal"),
         ("prove rst --reading RST-1b", "CausalOrder"),
     ],

@@ -23,13 +23,19 @@ RUNS = {
     "walks": (
         "check rst --search random --walks 20 --sends 2", {"CausalOrder": "incomplete"}, "20 random walks, seed 0, of ",
     ),
-    "seek": ("seek rst --reading RST-1b --sends 3 --runs 200", {"CausalOrder": "violated 4"}, "200 directed runs, "),
+    "seek": (
+        "check rst --search directed --reading RST-1b --sends 3 --runs 200",
+        {"CausalOrder": "violated 4"}, "200 directed runs, ",
+    ),
     "compare": ("compare rst rst --reading-b RST-2c --sends 2", {"deliveries": "same", "bytes": "same"}, 2),
     "two": ("compare ks jang --sends 2", {"facts": "holds", "bytes": "violated 1"}, 2),
     "behaviour": ("behaviour rst --reading RST-1b --sends 2", {"behaviour": "differs"}, 2),
-    "sizes": ("sizes rst --sends 2", {"units": "9", "bytes": "36", "signal units": "not applicable"}, 2),
+    "sizes": ("check rst --sizes --sends 2", {"units": "9", "bytes": "36", "signal units": "not applicable"}, 2),
     "prove": ("prove", {"C-SA-P1": "proved"}, None),
-    "bounded": ("bounded rst --reading RST-1b --steps 4", {"CausalOrder": "violated 4"}, "runs of at most 4 steps of "),
+    "bounded": (
+        "check rst --engine z3 --reading RST-1b --steps 4",
+        {"CausalOrder": "violated 4"}, "runs of at most 4 steps of ",
+    ),
     "minimal": ("minimal ks --sends 1", {"minimal": "holds"}, None),
 }  # fmt: skip
 """For each case: the command, its expected results, and its bound (a number of sends, the start of the text, or

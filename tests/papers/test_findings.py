@@ -1,4 +1,4 @@
-"""Tests of `precede findings`, which generates a Markdown summary from the registry of the papers' claims and readings.
+"""Tests of `precede claims --findings`, which summarises the registry of the papers' claims and readings in Markdown.
 
 A row of the registry (checker/papers/registry) is a claim, such as C-KS-T4, or a reading: one interpretation of an
 ambiguous step, such as KS-2a. Its evidence is a list of commands with their expected results.
@@ -33,7 +33,7 @@ def test_every_row_is_on_the_page_and_every_file_it_links_to_is_there(text):
 
 def test_only_refuted_rows_have_traces_and_every_picture_is_linked():
     """These files are written by `precede claims --witnesses checker/papers/counterexamples`, and by the same option of
-    `precede readings`."""
+    `precede claims --readings`."""
     folder = ROOT / "checker" / "papers" / "counterexamples"
     by_form = {form: {file.stem for file in folder.glob(f"*.{form}")} for form in ("json", "txt", "svg")}
     pages = "".join(file.read_text("utf-8") for file in (ROOT / "models" / "papers").glob("*.md"))
@@ -63,7 +63,7 @@ def test_markdown_is_escaped_outside_code_spans():
 
 
 def test_the_command_prints_or_writes_the_page(text, capsys, tmp_path):
-    assert run(["findings"]) == 0
+    assert run(["claims", "--findings"]) == 0
     assert capsys.readouterr().out == text
-    assert run(["findings", "-o", str(tmp_path / "x.md")]) == 0
+    assert run(["claims", "--findings", "-o", str(tmp_path / "x.md")]) == 0
     assert (tmp_path / "x.md").read_text() == text

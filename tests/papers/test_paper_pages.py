@@ -23,7 +23,7 @@ from precede.checker.papers.loader import load_registry, select_rows
 from precede.checker.papers.paper_pages import render_pages
 from precede.checker.papers.paper_texts import CITATION, load_texts, resolve_citation
 from precede.checker.papers.row_markdown import anchor_id
-from precede.checker.render import draw_diagram
+from precede.checker.render.renderer import draw_diagram
 from precede.checker.support.errors import SpecificationError
 
 ROOT = Path(__file__).parents[2]

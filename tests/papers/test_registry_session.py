@@ -101,19 +101,19 @@ def test_an_interrupt_keeps_the_rows_decided_so_far(monkeypatch, capsys):
         return original(*arguments, **options)
 
     monkeypatch.setattr(engine_tasks, "model_check", interrupted)
-    assert run(["readings", "KS-2a", "X-4a-gk", "--quick", "--json", "-"]) == 3
+    assert run(["claims", "KS-2a", "X-4a-gk", "--quick", "--json", "-"]) == 3
     document = json.loads(capsys.readouterr().out)
     assert [row["id"] for row in document["rows"]] == ["KS-2a"]
     assert document["complete"] is False
 
 
 def test_the_commands_compare_with_the_registry(capsys, monkeypatch):
-    assert run(["readings", "KS-2a", "--quick", "--check"]) == 0
+    assert run(["claims", "KS-2a", "--quick", "--check"]) == 0
     assert "1 row, 0 differences" in capsys.readouterr().out
     monkeypatch.setattr(
         "precede.checker.papers.claim_check.load_registry", lambda: make_rows(MINIMALITY_EVIDENCE.replace("5", "4"))
     )
-    assert run(["readings", "KS-2a", "--check"]) == 12
+    assert run(["claims", "KS-2a", "--check"]) == 12
     assert "Minimality: expected violated 4, found violated 5" in capsys.readouterr().out
 
 
@@ -121,14 +121,14 @@ def test_a_row_with_skipped_evidence_has_no_verdict(capsys, monkeypatch):
     monkeypatch.setattr(
         "precede.checker.papers.claim_check.load_registry", lambda: make_rows(MINIMALITY_EVIDENCE, verdict="proved")
     )
-    run(["readings", "KS-2a", "--quick", "--json", "-"])
+    run(["claims", "KS-2a", "--quick", "--json", "-"])
     (row,) = json.loads(capsys.readouterr().out)["rows"]
     assert (row["verdict"], row["whole"], row["expected"]) == (None, False, "proved")
 
 
 def test_the_refuting_run_is_written_with_its_scenario_and_picture(tmp_path, capsys):
-    assert run(["readings", "KS-2a", "--quick", "--witnesses", str(tmp_path)]) == 0
+    assert run(["claims", "KS-2a", "--quick", "--witnesses", str(tmp_path)]) == 0
     assert {file.name for file in tmp_path.iterdir()} == {"KS-2a.json", "KS-2a.txt", "KS-2a.svg"}
     assert run(["trace", "replay", str(tmp_path / "KS-2a.json")]) == 0
     capsys.readouterr()
-    assert run(["readings", "KS-2a", "--witnesses", str(tmp_path / "none")]) == 153
+    assert run(["claims", "KS-2a", "--witnesses", str(tmp_path / "none")]) == 153

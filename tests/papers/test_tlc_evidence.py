@@ -10,9 +10,9 @@ from precede.checker.papers.engine_tasks import BmcTask
 from precede.checker.papers.java_tasks import TlcTask
 from precede.checker.papers.proof_tasks import MinimalityTask
 from precede.checker.papers.tasks import TaskContext
-from precede.checker.tlc import TlcResult
 from precede.checker.tlc.cross_check import manifest_runs
 from precede.checker.tlc.cross_check.manifest_runs import EntryResult
+from precede.checker.tlc.cross_check.result import TlcResult
 
 
 def test_a_run_of_tlc_that_differs_decides_nothing(monkeypatch):

@@ -201,7 +201,7 @@ def test_an_interrupted_command_resumes_from_the_cache(asked, tmp_path, monkeypa
             raise KeyboardInterrupt
         return examine(*arguments, **options)
 
-    command = ["readings", "--quick", "--check", "--keep", str(tmp_path / "kept"), "--json"]
+    command = ["claims", "--readings", "--quick", "--check", "--keep", str(tmp_path / "kept"), "--json"]
     with monkeypatch.context() as patch:
         patch.setattr(engine_tasks, "model_check", interrupted)
         assert run([*command, str(tmp_path / "a")]) == 3

@@ -54,7 +54,9 @@ def test_the_inputs_of_a_trace_reproduce_its_replies(command, capsys):
 def test_shrink_seek_and_scenario_accept_a_program(command, capsys):
     assert run(["trace", "shrink", "run.json", "-o", "small.json", "--program", command]) == 0
     assert "left: 2 processes, 2 sends, 4 steps" in capsys.readouterr().out
-    assert run(["seek", "--program", command, "--processes", "5", "--property", "Delivery"]) == 11
+    assert (
+        run(["check", "--search", "directed", "--program", command, "--processes", "5", "--property", "Delivery"]) == 11
+    )
     assert run(["trace", "scenario", "run.json", "-o", "run.txt"]) == 0
     assert run(split_command(Path("run.txt").read_text().splitlines()[1])[2:]) == 11
 

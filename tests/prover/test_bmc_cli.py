@@ -1,4 +1,4 @@
-"""Tests of `precede bounded` (bounded model checking): exit codes, one-line errors, and replayable traces.
+"""Tests of `precede check --engine z3` (bounded model checking): exit codes, one-line errors, and replayable traces.
 
 Exit codes: 2 is a usage error, 3 an incomplete check, 11 a violation of Delivery, 12 a violation of a safety property.
 """
@@ -11,7 +11,7 @@ from precede.checker.cli import run
 
 
 def test_holds_is_stated_only_for_runs_within_the_bound(capsys):
-    assert run(["bounded", "rst", "--steps", "4"]) == 0
+    assert run(["check", "--engine", "z3", "rst", "--steps", "4"]) == 0
     assert "nothing is said of longer runs" in capsys.readouterr().out
 
 
@@ -32,8 +32,8 @@ def test_holds_is_stated_only_for_runs_within_the_bound(capsys):
 )
 def test_a_counterexample_is_a_trace_that_replays(arguments, code, tmp_path, capsys):
     trace = tmp_path / "x.json"
-    assert run(["bounded", *arguments, "--trace", str(trace)]) == code
-    assert json.loads(trace.read_text())["source"] == "precede bounded"
+    assert run(["check", "--engine", "z3", *arguments, "--trace", str(trace)]) == code
+    assert json.loads(trace.read_text())["source"] == "precede check --engine z3"
     assert "shortest counterexample" in capsys.readouterr().out
     assert run(["trace", "replay", str(trace)]) == 0
     assert "is still violated" in capsys.readouterr().out
@@ -52,19 +52,30 @@ def test_a_counterexample_is_a_trace_that_replays(arguments, code, tmp_path, cap
     ],
 )
 def test_an_unsupported_problem_is_a_one_line_error(arguments, said, capsys):
-    assert run(["bounded", *arguments]) == 2
+    assert run(["check", "--engine", "z3", *arguments]) == 2
     error = capsys.readouterr().err
     assert said in error and error.count("\n") == 1
 
 
 def test_a_search_that_is_cut_short_is_incomplete(capsys):
-    assert run(["bounded", "jang", "--steps", "30", "--time-limit", "0.5"]) == 3
+    assert run(["check", "--engine", "z3", "jang", "--steps", "30", "--time-limit", "0.5"]) == 3
     assert "incomplete: the time limit" in capsys.readouterr().out
 
 
 def test_a_vacuously_true_property_is_incomplete(capsys):
     """In one step a message is sent, and none is delivered."""
-    asked = ["bounded", "ks", "--steps", "1", "--property", "CausalOrder", "--property", "NoNeedlessDelay"]
+    asked = [
+        "check",
+        "--engine",
+        "z3",
+        "ks",
+        "--steps",
+        "1",
+        "--property",
+        "CausalOrder",
+        "--property",
+        "NoNeedlessDelay",
+    ]
     assert run([*asked, "--json", "-"]) == 3
     properties = json.loads(capsys.readouterr().out)["properties"]
     assert {name: found["verdict"] for name, found in properties.items()} == {
@@ -79,6 +90,6 @@ def test_a_vacuously_true_property_is_incomplete(capsys):
     ("--steps 2", "incomplete", 0), ("--steps 4 --sends 1", "incomplete", 0), ("--steps 3", "holds", 1),
 ])  # fmt: skip
 def test_causal_order_needs_two_sends_and_a_delivery(capsys, bound, verdict, evaluated):
-    run(["bounded", "rst", *bound.split(), "--property", "CausalOrder", "--json", "-"])
+    run(["check", "--engine", "z3", "rst", *bound.split(), "--property", "CausalOrder", "--json", "-"])
     found = json.loads(capsys.readouterr().out)["properties"]["CausalOrder"]
     assert (found["verdict"], found["evaluated"]) == (verdict, evaluated)

@@ -15,10 +15,10 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.result import Counterexample, ReceiveEvent, SendEvent
 from precede.checker.core.trace import record_trace
-from precede.checker.render import draw_diagram
 from precede.checker.render.elements import find_arrows
 from precede.checker.render.labels import place_labels
 from precede.checker.render.layout import compute_layout
+from precede.checker.render.renderer import draw_diagram
 from precede.checker.render.style import OFFENDER, OVERTAKEN, role_of
 from precede.checker.support.errors import UsageError
 from tests.common.fixtures.schedules import (

@@ -17,10 +17,10 @@ from precede.checker.cli import run
 from precede.checker.core.semantics.event_text import DisplayNames
 from precede.checker.core.trace.data import Violation
 from precede.checker.papers.counterexample_files import FOLDER
-from precede.checker.render import draw_diagram
 from precede.checker.render.figures import draw_figure
 from precede.checker.render.labels import fit_layout, place_labels
 from precede.checker.render.layout import wrap_caption
+from precede.checker.render.renderer import draw_diagram
 from precede.checker.render.shapes import Caption, Outline, read_picture
 from precede.checker.render.svg import shorten_names
 from precede.checker.render.tikz import escape_tex

@@ -13,10 +13,10 @@ from itertools import combinations
 import pytest
 
 from precede.checker.core.result import Counterexample, FaultEvent, InternalEvent, JointEvent, ReceiveEvent
-from precede.checker.render import draw_diagram
 from precede.checker.render.elements import find_arrows, find_bars
 from precede.checker.render.labels import place_labels
 from precede.checker.render.layout import LANE_HEIGHT, compute_layout
+from precede.checker.render.renderer import draw_diagram
 from precede.checker.render.style import ORDINARY, SIGNAL, role_of
 from tests.common.fixtures import toy_models as toys
 from tests.common.fixtures.toy_models import random_trace, send, trace_of

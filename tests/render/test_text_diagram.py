@@ -12,7 +12,9 @@ from rich.cells import cell_len
 from precede import check
 from precede.checker import papers
 from precede.checker.core.trace import read_trace
-from precede.checker.render import Arrow, Chart, Row, Wait, chart_of, draw_text
+from precede.checker.render.chart import Arrow, Chart, Row, Wait
+from precede.checker.render.text import draw_text
+from precede.checker.render.trace_chart import chart_of
 from precede.checker.support.progress import wrap_for_terminal
 from tests.common.support.sampling import choose_seeds
 

@@ -120,7 +120,7 @@ def test_small_searches_are_done_before_the_memory_limit_is_reached(monkeypatch)
 @sweep
 def test_the_memory_of_a_stopped_search_is_free_for_the_small_ones():
     words = ["check", "rst", "--sends", "8", "--engine", "states", "--memory-limit", "300M", "--json", "-"]
-    done = subprocess.run([sys.executable, "-m", "precede.checker.cli", *words], capture_output=True, check=False)
+    done = subprocess.run([sys.executable, "-m", "precede", *words], capture_output=True, check=False)
     result = json.loads(done.stdout)
     assert (done.returncode, "memory limit" in result["stopped"]) == (3, True)
     assert result["completed"]["sends"] >= 4

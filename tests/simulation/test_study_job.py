@@ -92,7 +92,7 @@ def test_a_group_is_finished_before_the_next_and_the_heavy_points_go_first(
 @pytest.mark.external
 def test_a_killed_study_resumes(tmp_path: Path, spark: SparkSession) -> None:
     out = tmp_path / "study"
-    command = [sys.executable, "-m", "precede.checker.cli", "study", "jang", "--out", str(out), "--scale", "0.001"]
+    command = [sys.executable, "-m", "precede", "study", "jang", "--out", str(out), "--scale", "0.001"]
     command += ["--master", "local[1]"]
     running = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
     while running.poll() is None and len(finished_keys(out)) < 5:

@@ -43,7 +43,7 @@ def test_too_little_worker_memory_is_reported(tmp_path: Path) -> None:
     command = [
         sys.executable,
         "-m",
-        "precede.checker.cli",
+        "precede",
         "explore",
         *PROBLEM_ARGUMENTS,
         "--out",

@@ -59,7 +59,7 @@ def wait_until(condition) -> bool:
 )
 def test_no_process_is_left(command, moment, number, tmp_path):
     unpack_folders(RELEASED.name, tmp_path / "released")
-    arguments = [sys.executable, "-m", "precede.checker.cli", *COMMANDS[command]]
+    arguments = [sys.executable, "-m", "precede", *COMMANDS[command]]
     environment = os.environ | {"TMPDIR": str(tmp_path)}
     with subprocess.Popen(arguments, cwd=tmp_path, env=environment, stderr=subprocess.PIPE, text=True) as process:
         try:

@@ -114,7 +114,7 @@ def test_warming_a_cache_that_cannot_be_written_is_an_error(use_folders: Any, un
 def start(line: str, cache: Path | None) -> subprocess.Popen[str]:
     """Start a check, with the usual cache if there is no `cache`."""
     switch = {"PRECEDE_CACHE_DIR": str(cache)} if cache else {}
-    command = [sys.executable, "-m", "precede.checker.cli", "check", *line.split(), "--json", "-"]
+    command = [sys.executable, "-m", "precede", "check", *line.split(), "--json", "-"]
     pipe = subprocess.PIPE
     return subprocess.Popen(command, env=os.environ | switch, stdout=pipe, stderr=pipe, text=True, process_group=0)
 

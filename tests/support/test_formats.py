@@ -206,7 +206,7 @@ def test_audit_writes_its_report(capsys, tmp_path):
 
 
 def test_verdicts_on_claims_and_readings_write_one_format(capsys):
-    for arguments in (["claims", "C-KS-S4"], ["readings", "KS-2a"]):
+    for arguments in (["claims", "C-KS-S4"], ["claims", "KS-2a"]):
         document = run_for_json(capsys, *arguments, "--quick", "--check")
         assert document["rows"][0]["evidence"] and document["differences"] == []
         assert_format(document, formats.VERDICTS)

@@ -10,7 +10,8 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.semantics import Run
 from precede.checker.support.errors import SpecificationError
-from precede.checker.tlc import compare_results, trace_to_schedule
+from precede.checker.tlc.cross_check.comparison import compare_results
+from precede.checker.tlc.cross_check.replay import trace_to_schedule
 from tests.common.support.slow_cases import sweep_except
 from tests.common.support.tla_runs import calls_of, engine, needs_java, tlc
 

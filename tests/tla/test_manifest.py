@@ -22,9 +22,10 @@ from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.papers.loader import load_registry
 from precede.checker.search.explicit import explore, iter_full_states
 from precede.checker.support.errors import UsageError
-from precede.checker.tlc import compare_states, run_tlc
+from precede.checker.tlc.cross_check.comparison import compare_states
 from precede.checker.tlc.cross_check.manifest import list_configurations, read_manifest
 from precede.checker.tlc.cross_check.manifest_runs import run_entry
+from precede.checker.tlc.cross_check.runner import run_tlc
 from precede.models.catalog import CATALOG
 from tests.common.support.slow_cases import sweep_except
 from tests.common.support.tla_runs import needs_java

@@ -9,9 +9,10 @@ import pytest
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.search.explicit import iter_full_states
-from precede.checker.tlc import compare_states, run_tlc
 from precede.checker.tlc.cross_check import runner
+from precede.checker.tlc.cross_check.comparison import compare_states
 from precede.checker.tlc.cross_check.configuration import write_specification
+from precede.checker.tlc.cross_check.runner import run_tlc
 from tests.common.support.slow_cases import sweep_except
 from tests.common.support.tla_runs import calls_of, needs_java
 

@@ -15,16 +15,12 @@ from precede.checker.core.result import Counterexample
 from precede.checker.core.trace import record_trace
 from precede.checker.core.trace.replay import replay
 from precede.checker.search.explicit import explore, iter_full_states
-from precede.checker.tlc import (
-    Simulation,
-    TlcResult,
-    compare_orbits,
-    compare_results,
-    list_temporal_formulas,
-    run_tlc,
-    trace_to_schedule,
-)
+from precede.checker.tlc.common.process import Simulation
 from precede.checker.tlc.cross_check import runner
+from precede.checker.tlc.cross_check.comparison import compare_orbits, compare_results
+from precede.checker.tlc.cross_check.replay import trace_to_schedule
+from precede.checker.tlc.cross_check.result import TlcResult
+from precede.checker.tlc.cross_check.runner import list_temporal_formulas, run_tlc
 from tests.common.support.tla_runs import calls_of, needs_java
 
 pytestmark = needs_java

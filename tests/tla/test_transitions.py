@@ -13,8 +13,8 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.tla_specs import SPEC_MODULES
-from precede.checker.tlc import run_tlc
 from precede.checker.tlc.cross_check.comparison import FrozenTlaState
+from precede.checker.tlc.cross_check.runner import run_tlc
 from precede.checker.tlc.cross_check.transitions import (
     StateNumbering,
     Transition,

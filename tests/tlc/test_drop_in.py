@@ -22,7 +22,7 @@ from tests.common.support.platforms import needs_posix
 from tests.common.support.tla_runs import needs_java
 
 CASES = Path(__file__).parents[1] / "cases" / "tla" / "drop_in"
-DROP_IN = [sys.executable, "-m", "precede.checker.cli", "tlc", "--drop-in"]
+DROP_IN = [sys.executable, "-m", "precede", "tlc", "--drop-in"]
 QUICK = "-XX:TieredStopAtLevel=1"
 VARYING = re.compile(
     r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d|\d\d(?:-\d\d){5}(?:\.\d+)?|(?<=Finished in )\w+|(?<=properties in )\w+|pid: \d+"

@@ -17,10 +17,11 @@ from precede.checker.core.tla_specs import (
     collect_allowed_values,
     parse_allowed_values,
     read_module,
+    require_expressible,
 )
 from precede.checker.support.errors import UsageError
-from precede.checker.tlc import require_expressible, run_tlc
 from precede.checker.tlc.cross_check.configuration import format_configuration
+from precede.checker.tlc.cross_check.runner import run_tlc
 from precede.models.catalog import CATALOG
 
 BOUNDS = Bounds(processes=3, sends=2)

@@ -45,7 +45,7 @@ def running_command(java, tmp_path):
     """`precede tlc --all` as a process. The fake Java finishes the first run, and hangs in the second."""
     again = f"test -e '{tmp_path}/again' && echo $$ > '{tmp_path}/pid' && exec sleep 60; touch '{tmp_path}/again'"
     java("", f"{again}; cat <<'END'\n{expected_tlc_output(SMALL)}END")
-    command = [sys.executable, "-m", "precede.checker.cli", "tlc", "--all", SMALL.model]
+    command = [sys.executable, "-m", "precede", "tlc", "--all", SMALL.model]
     ours = subprocess.Popen([*command, "--json", str(tmp_path / "runs.json")], stdout=subprocess.PIPE, text=True,
                             preexec_fn=lambda: signal.signal(signal.SIGINT, signal.default_int_handler))  # fmt: skip
     yield ours

@@ -15,18 +15,17 @@ from precede.checker.core.result import Counterexample, PropertyResult, ReceiveE
 from precede.checker.core.semantics import Run
 from precede.checker.search.explicit.decoding import FullState
 from precede.checker.support.errors import EnvironmentProblem
-from precede.checker.tlc import (
+from precede.checker.tlc.common.values import format_value, record
+from precede.checker.tlc.cross_check.comparison import (
     ComparisonRow,
-    TlcResult,
     align_vacuity,
     compare_results,
     compare_states,
-    trace_to_schedule,
+    read_dump,
 )
-from precede.checker.tlc.common.values import format_value, record
-from precede.checker.tlc.cross_check.comparison import read_dump
 from precede.checker.tlc.cross_check.mapping import map_state
-from precede.checker.tlc.cross_check.replay import get_full_state
+from precede.checker.tlc.cross_check.replay import get_full_state, trace_to_schedule
+from precede.checker.tlc.cross_check.result import TlcResult
 
 BOUNDS = Bounds(processes=2, sends=2)
 SEND: Schedule = (SendEvent(1, frozenset({2})),)

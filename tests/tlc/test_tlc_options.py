@@ -11,8 +11,9 @@ import pytest
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import EnvironmentProblem, ModelError, UsageError
-from precede.checker.tlc import Simulation, list_temporal_formulas, run_tlc
 from precede.checker.tlc.common.coverage import ActionCount
+from precede.checker.tlc.common.process import Simulation
+from precede.checker.tlc.cross_check.runner import list_temporal_formulas, run_tlc
 from tests.common.support.fake_tlc import DEPTH, PROGRESS, STARTED, SUCCESS, TOTALS, format_messages
 
 BOUNDS = Bounds(processes=2, sends=1)

@@ -29,11 +29,10 @@ from precede.checker.support.errors import (
     UsageError,
 )
 from precede.checker.support.progress import Progress
-from precede.checker.tlc import run_tlc
 from precede.checker.tlc.common import process
 from precede.checker.tlc.cross_check.configuration import format_configuration
 from precede.checker.tlc.cross_check.result import LIVENESS_FORMULA
-from precede.checker.tlc.cross_check.runner import build_tlc_command
+from precede.checker.tlc.cross_check.runner import build_tlc_command, run_tlc
 from tests.common.support.fake_tlc import DEPTH, PROGRESS, STARTED, SUCCESS, TOTALS, VIOLATED, format_messages
 from tests.common.support.platforms import needs_posix
 
@@ -134,7 +133,8 @@ def test_ctrl_c_ends_java_and_the_run_is_incomplete(java, tmp_path):
 def test_a_request_to_terminate_ends_java_too(java, tmp_path):
     java(format_messages(STARTED), f"echo $$ > '{tmp_path}/pid'; exec sleep 60")
     ask = (
-        "from precede.checker.tlc import run_tlc; from precede.checker.core.bounds import Bounds; "
+        "from precede.checker.tlc.cross_check.runner import run_tlc; "
+        "from precede.checker.core.bounds import Bounds; "
         f"print(run_tlc('rst', {READINGS}, Bounds(processes=2, sends=1), ()).stopped)"
     )
     child = subprocess.Popen([sys.executable, "-c", ask], stdout=subprocess.PIPE, text=True)

@@ -15,13 +15,13 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import ReceiveEvent, Schedule, SendEvent
 from precede.checker.core.semantics import Run
+from precede.checker.core.tla_specs import require_symmetry
 from precede.checker.search.explicit import iter_full_states
 from precede.checker.support.errors import UsageError
-from precede.checker.tlc import compare_orbits, require_symmetry, trace_to_schedule
 from precede.checker.tlc.common.values import parse_state, parse_value
-from precede.checker.tlc.cross_check.comparison import iter_permutations
+from precede.checker.tlc.cross_check.comparison import compare_orbits, iter_permutations
 from precede.checker.tlc.cross_check.mapping import map_state
-from precede.checker.tlc.cross_check.replay import get_full_state
+from precede.checker.tlc.cross_check.replay import get_full_state, trace_to_schedule
 
 BOUNDS = Bounds(processes=3, sends=1, dests="unicast")
 EMPTY = "[sent |-> {}, delivered |-> {}]"

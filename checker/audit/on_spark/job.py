@@ -118,14 +118,6 @@ def open_events(
         yield _SparkEvents(events, reports, progress), options
 
 
-def audit_on_spark(
-    survey: LogSurvey, options: AuditOptions, done: set[str], cluster: Cluster, progress: Callable[[str], None]
-) -> RowBatches:
-    """Audit the executions not in `done` under one reading of the files. Earlier releases offered this function."""
-    with open_events(survey, options, cluster, progress) as (events, packed):
-        yield from events.audit(survey.joined, packed, done)
-
-
 class _SparkEvents(NamedTuple):
     """Implements `file_readings.Events`, which describes the methods."""
 

@@ -17,7 +17,7 @@ from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.semantics.event_text import DisplayNames
 from precede.checker.core.trace.data import LOG_SOURCE, Trace, TracePacket, TraceState, TraceStep, Violation
 from precede.checker.core.trace.file import serialize_trace
-from precede.checker.render import draw_diagram
+from precede.checker.render.renderer import draw_diagram
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.version import TOOL
 from precede.models import Message

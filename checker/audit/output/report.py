@@ -16,8 +16,9 @@ from precede.checker.core.job_result import JobResult
 from precede.checker.core.trace import Trace
 from precede.checker.core.trace.parser import parse_trace
 from precede.checker.core.trace.values import printable
-from precede.checker.render import chart_of, draw_text
 from precede.checker.render.report import fit_lines, format_table, output_width
+from precede.checker.render.text import draw_text
+from precede.checker.render.trace_chart import chart_of
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED
 from precede.checker.support.formats.audit import AUDIT, FOLLOWED_AUDIT
 from precede.checker.support.progress import counted

@@ -1,8 +1,4 @@
-"""`precede bench`: run the benchmark suite, or time precede, TLC and SPIN on the same problem.
-
-The hidden command `growth` is an older spelling of `bench` with a range of sends: it measures how the number of states
-and the time grow with the bound. The work is done in `api/benchmarks.py`.
-"""
+"""`precede bench`: run the benchmark suite, or time precede, TLC and SPIN on the same problem."""
 
 from __future__ import annotations
 
@@ -11,21 +7,18 @@ from typing import Any, get_args
 import click
 
 from precede.checker.api.benchmarks import BenchOptions, MeasuredEngine, OtherTool, plan_benchmark
-from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import ProgressLine
 from ..common import completion
 from ..common.declared_options import declared_option, declared_options
-from ..common.options import json_option, model_argument, probe_targets
+from ..common.options import json_option, probe_targets
 from ..common.result_output import report
-
-engine_option = declared_option(BenchOptions, "engines", type=click.Choice(get_args(MeasuredEngine)))
 
 
 @click.command()
 @click.argument("models", nargs=-1, metavar="[MODEL]...", shell_complete=completion.models)
 @declared_options(BenchOptions, without=("engines", "against"))
 @declared_option(BenchOptions, "against", type=click.Choice(get_args(OtherTool), case_sensitive=False))
-@engine_option
+@declared_option(BenchOptions, "engines", type=click.Choice(get_args(MeasuredEngine)))
 @json_option
 def bench(json_target: str | None, **values: Any) -> int:
     """Run the benchmark suite, time precede, TLC and SPIN on one problem, or time the engines on growing bounds.
@@ -51,30 +44,7 @@ def bench(json_target: str | None, **values: Any) -> int:
 
     With --audit, it writes a log with planted violations into the temporary folder, and audits it on Spark.
     """
-    return measure_and_report(BenchOptions(**values), json_target)
-
-
-@click.command(hidden=True)
-@model_argument
-@click.option("--sends", type=int, default=4, show_default=True, metavar="T", help="The largest bound on sends.")
-@click.option("--from", "first", type=click.IntRange(min=1), default=1, show_default=True, metavar="T",
-              help="The smallest bound on sends.")  # fmt: skip
-@declared_options(BenchOptions, "processes", "rounds", "dests", "channel", "readings", "time_limit")
-@engine_option
-@json_option
-def growth(model: str, first: int, sends: int, json_target: str | None, **values: Any) -> int:
-    """Measure the engines on MODEL with more and more sends, each in a process of its own.
-
-    An engine that does not finish a bound within the time limit is skipped for larger ones. One that does not apply to
-    the model says so in its row. Kernels are compiled before a run is measured.
-    """
-    if first > sends:
-        raise UsageError(f"--from {first}: --sends {sends} leaves nothing to measure")
-    return measure_and_report(BenchOptions(models=(model,), sends=range(first, sends + 1), **values), json_target)
-
-
-def measure_and_report(options: BenchOptions, json_target: str | None) -> int:
-    """Run a benchmark, print its table, write the file of --json, and return the exit code."""
+    options = BenchOptions(**values)
     probe_targets(json_target)
     benchmark = plan_benchmark(options)
     try:

@@ -1,4 +1,4 @@
-"""`precede check`, and `bounded`, `seek` and `sizes`: hidden names, from earlier releases, for three of its modes."""
+"""`precede check`: explore the runs of a model or program within a bound."""
 
 from __future__ import annotations
 
@@ -48,21 +48,6 @@ def check(trace_target: str | None, json_target: str | None, **values: Any) -> i
     return run_and_report(run_check, CheckOptions(**values), trace_target, json_target)
 
 
-def _make_alias(name: str, flag: str, **defaults: Any) -> click.Command:
-    """Return a hidden copy of `check` with other `defaults`. `flag` is how `check` itself selects that mode."""
-    summary = f"Run `precede check {flag}`."
-    settings = {"default_map": defaults}
-    return click.Command(name, settings, callback=check.callback, params=check.params, help=summary, hidden=True)
-
-
-ALIASES = {
-    "bounded": _make_alias("bounded", "--engine z3", engine="z3"),
-    "seek": _make_alias("seek", "--search directed", search="directed"),
-    "sizes": _make_alias("sizes", "--sizes", sizes=True),
-}
-"""The hidden commands: `check` with another default."""
-
-
-def parse_check(arguments: Sequence[str], name: str = "check") -> CheckOptions:
-    """Parse the arguments of `check`, or of the alias `name`. Raises ClickException or UsageError."""
-    return CheckOptions(**parse_values(ALIASES.get(name, check), arguments))
+def parse_check(arguments: Sequence[str]) -> CheckOptions:
+    """Parse the arguments of `check`. Raises ClickException or UsageError."""
+    return CheckOptions(**parse_values(check, arguments))

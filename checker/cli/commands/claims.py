@@ -1,7 +1,4 @@
-"""`precede claims`: run the evidence of the registry (`papers/`), or print what is registered.
-
-`readings` and `findings` are hidden names, from earlier releases, for two of its modes.
-"""
+"""`precede claims`: run the evidence of the registry (`papers/`), or print what is registered."""
 
 from __future__ import annotations
 
@@ -13,7 +10,7 @@ import click
 from precede.checker.api.claim_options import ClaimsOptions
 from precede.checker.support.errors import HOLDS, UsageError
 from precede.checker.support.files import write_text
-from ..common.declared_options import apply_options, declared_options
+from ..common.declared_options import declared_options
 from ..common.options import (
     console_for,
     given_parameters,
@@ -24,18 +21,13 @@ from ..common.options import (
 )
 from ..common.result_output import run_and_report
 
-verdict_options = apply_options(
-    click.argument("ids", nargs=-1, metavar="[ID]..."),
-    declared_options(ClaimsOptions, "check", "quick"),
-    click.option("--list", "only_list", is_flag=True, help="List the recorded verdicts, and decide nothing."),
-    declared_options(ClaimsOptions, "witnesses", "keep"),
-    json_option,
-)
-"""The parameters that `claims` and `readings` share."""
-
 
 @click.command()
-@verdict_options
+@click.argument("ids", nargs=-1, metavar="[ID]...")
+@declared_options(ClaimsOptions, "check", "quick")
+@click.option("--list", "only_list", is_flag=True, help="List the recorded verdicts, and decide nothing.")
+@declared_options(ClaimsOptions, "witnesses", "keep")
+@json_option
 @declared_options(ClaimsOptions, "only_readings", "both")
 @click.option("--findings", "as_page", is_flag=True,
               help="Print all registered verdicts as one Markdown page, and decide nothing.")  # fmt: skip
@@ -55,26 +47,12 @@ def claims(as_page: bool, output: Path | None, pages: Path | None, **values: Any
         return _write_pages(pages)
     if as_page:
         reject_other_options("--findings", "as_page", "output")
-        return int(click.get_current_context().invoke(findings, output=output))
+        return _write_findings(output)
     reject_options("--findings", "output")  # --output needs --findings
     return _decide(**values)
 
 
-@click.command(hidden=True)
-@verdict_options
-def readings(**values: Any) -> int:
-    """Run `precede claims --readings`."""
-    return _decide(fixed_kind="readings", **values)
-
-
-@click.command(hidden=True)
-@click.option("-o", "--output", type=click.Path(path_type=Path), metavar="FILE",
-              help="Write the page into this file.  [default: standard output]")  # fmt: skip
-def findings(output: Path | None) -> int:
-    """Print the verdicts on all claims and readings, and the main findings, as one Markdown page.
-
-    The page shows the registered verdicts. `precede claims --all --check` decides them again.
-    """
+def _write_findings(output: Path | None) -> int:
     from precede.checker.papers.findings import render_findings_page
     from ..evidence import build_task
 

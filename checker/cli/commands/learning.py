@@ -9,11 +9,12 @@ from typing import Any
 import click
 
 from precede.checker.api.jobs import probe_folder
+from precede.checker.core.problem_options import build_problem
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import write_text
 from precede.checker.support.hooks import java_installers
 from precede.checker.support.progress import STARTING, ProgressLine
-from ..common.options import build_problem, console_for, json_option, model_options, probe_targets, write_json
+from ..common.options import console_for, json_option, model_options, probe_targets, write_json
 from ..common.program_options import takes_program
 from .trace_pages import make_folder
 

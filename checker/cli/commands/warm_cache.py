@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-import sys
-
 import click
-
-from precede.checker.support.errors import USAGE, PrecedeError
 
 
 @click.command("warm-cache")
@@ -25,20 +21,3 @@ def warm_cache(quiet: bool) -> None:
     run_workloads(after=require_cache_folder)  # stop as soon as LLVM fails or the disk is full
     if not quiet:
         click.echo(f"the cache in {folder} is complete; kernels compiled now: {len(list_cached_kernels() - before)}")
-
-
-def main(arguments: list[str]) -> int:
-    """Warm the cache for `python -m`, which released versions used to build kernels. `--check` changes nothing."""
-    if arguments not in ([], ["--check"]):
-        click.echo("usage: python -m precede.checker.cli.commands.warm_cache [--check]", err=True)
-        return USAGE
-    try:
-        warm_cache.main([], standalone_mode=False)
-    except PrecedeError as error:
-        click.echo(f"precede: {error}", err=True)
-        return error.exit_code
-    return 0
-
-
-if __name__ == "__main__":
-    raise SystemExit(main(sys.argv[1:]))

@@ -12,8 +12,7 @@ import click
 from click.core import ParameterSource
 
 from precede.checker.api.jobs import LimitOptions
-from precede.checker.core.problem import DEFAULT_PROCESSES, DEFAULT_SENDS, Problem
-from precede.checker.core.problem_options import ProblemOptions, build_problem
+from precede.checker.core.problem_options import ProblemOptions
 from precede.checker.support.errors import UsageError
 from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.options import Section
@@ -22,9 +21,6 @@ from .declared_options import apply_options, declared_option, declared_options, 
 
 if TYPE_CHECKING:
     from rich.console import Console
-
-__all__ = ["DEFAULT_PROCESSES", "DEFAULT_SENDS", "Problem", "build_problem"]
-"""Names from `core` that commands, and programs written for earlier releases, import from here."""
 
 STDOUT = "-"
 OPEN = "--open"
@@ -79,7 +75,6 @@ run_options = apply_options(
 )
 """The options of a command whose result may have a run. `result_output.report` acts on them."""
 time_limit_option = declared_option(LimitOptions, "time_limit")
-limit_options = declared_options(LimitOptions)
 
 trace_file = click.argument("file", type=click.Path(path_type=Path))
 model_option = click.option("--model", metavar="FILE:CLASS", help="Your own model, if the trace was made with one.")
@@ -91,7 +86,6 @@ system_options = declared_options(
 variant_options = declared_options(ProblemOptions, "settings", "readings")
 """The model's parameters, and the interpretations of ambiguous steps in its paper."""
 model_options = apply_options(model_argument, declared_options(ProblemOptions, without=("properties", "scenario")))
-problem_options = apply_options(model_options, declared_option(ProblemOptions, "properties"))
 
 
 def parse_values(command: click.Command, words: Sequence[str]) -> dict[str, Any]:

@@ -61,9 +61,9 @@ COMMAND_GROUPS = {
 MAX_UNGROUPED = 15
 """A command with more options than this lists them under the headings of `Section`."""
 
-_CHECK = "--processes --sends --dests --channel --lose --crash --property --program --time-limit --trace --open --json"
 COMMON_OPTIONS = {
-    **dict.fromkeys(("check", "bounded", "seek", "sizes"), _CHECK),  # `check` and its aliases
+    "check": "--processes --sends --dests --channel --lose --crash --property --program --time-limit --trace --open "
+    "--json",
     "tlc": "--config --constant --invariant --property --processes --sends --time-limit --trace --open --json",
     "step": "--set --processes --sends --dests --channel --duplicate --lose --crash --program --open",
     "explore": "--property --processes --sends --dests --channel --master --time-limit --out --trace --json",
@@ -129,7 +129,7 @@ def _show_summary(name: str, ctx: click.Context, parameter: click.Parameter, is_
     if isinstance(command, GroupedCommands):
         _write_commands([title for title in COMMAND_GROUPS if title != MAINTENANCE], formatter, SPECIALIZED_COMMANDS)
     elif isinstance(command, click.Group):
-        shown = sorted(word for word, below in command.commands.items() if not below.hidden)
+        shown = sorted(command.commands)
         with formatter.section("Commands"):
             formatter.write_dl([(word, _summarize_command(command.commands[word])) for word in shown])
     else:

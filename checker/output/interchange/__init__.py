@@ -13,7 +13,7 @@ A trace is a recorded run: a `Trace` of a Python model or a program, or a `TlaTr
 """
 
 from precede.checker.core.trace.data import Trace
-from precede.checker.render import draw_diagram
+from precede.checker.render.renderer import draw_diagram
 from precede.checker.replicas.bug_report import convert_test, write_full_test
 from precede.checker.support.errors import UsageError
 from precede.checker.tlc.traces.tla_trace import TlaTrace

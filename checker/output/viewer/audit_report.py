@@ -17,7 +17,7 @@ from precede.checker.audit.readings import format_readings
 from precede.checker.audit.tables import shorten
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.parser import parse_trace
-from precede.checker.render import draw_diagram
+from precede.checker.render.renderer import draw_diagram
 from precede.checker.support.errors import INCOMPLETE, VIOLATED
 from precede.checker.support.progress import counted
 from precede.models.catalog import CATALOG

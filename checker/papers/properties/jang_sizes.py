@@ -59,13 +59,13 @@ def core_bytes(packet: Packet) -> ByteSizes:
 
 @jang_claim("C-J-20-core", "control_bytes counts CI_m and DC_m, with no bytes for the sender of a tuple")
 def bytes_are_core(model: Any, packet: Packet) -> bool:
-    """Check the convention for bytes that `precede sizes jang` uses."""
+    """Check the convention for bytes that `precede check jang --sizes` uses."""
     return bool(model.control_bytes(packet) == core_bytes(packet).free)
 
 
 @jang_claim("C-J-20-units", "control_units counts the tuples of CI, empty ones included (J-20a)")
 def units_are_tuples(model: Any, packet: Packet) -> bool:
-    """Check the convention for units that `precede sizes jang` uses."""
+    """Check the convention for units that `precede check jang --sizes` uses."""
     return bool(model.control_units(packet) == count_dependents(packet).tuples)
 
 

@@ -1,4 +1,4 @@
-"""`precede seek`: runs the guided random search, shrinks one trace for each violated property, and reports them.
+"""Runs the guided random search, shrinks one trace for each violated property, and reports them.
 
 `find_violations` is the entry point. The rest of this file gives the result as text and as JSON.
 """
@@ -33,7 +33,7 @@ from .minimization import record_found_run
 from .search import Discovery, GuidedSearch, SearchStatistics
 from .shrinking import Shrinker
 
-SOURCE = "precede seek"
+SOURCE = "precede check --search directed"
 
 
 def find_violations(
@@ -140,7 +140,7 @@ class SeekResult(JobResult):
         return arrange_report(heading, verdict_lines, counterexample_lines(self.trace) if self.trace else [], summary)
 
     def as_json(self) -> dict[str, Any]:
-        """Return the versioned JSON object of `precede seek --json`."""
+        """Return the versioned JSON object of `precede check --search directed --json`."""
         return SEEK.document(
             model=self.loaded.name,
             readings=self.loaded.readings,

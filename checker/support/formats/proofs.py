@@ -62,7 +62,7 @@ BOUNDED = Format(
         "complete": (bool, "whether every property was decided for all runs of so many steps, or violated"),
         "stopped": (str | None, "what stopped the search; null when it is complete"),
         "verdict": (CheckVerdict, "holds, violated or incomplete; a violation beats incomplete"),
-        "exit_code": (int, "that of `precede bounded`"),
+        "exit_code": (int, "that of `precede check --engine z3`"),
         "properties": (dict, "by name"),
         "properties.*.verdict": (CheckVerdict, "holds, violated or incomplete"),
         "properties.*.trace_length": (int | None, "steps of the shortest counterexample, or null"),

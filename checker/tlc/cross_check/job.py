@@ -33,16 +33,25 @@ from precede.checker.support.java import select_jar
 from precede.checker.support.progress import counted
 from precede.checker.support.stop_reason import INTERRUPTED, StopReason, is_interrupt, raise_if_interrupted, reason_of
 from precede.checker.support.verdicts import Verdict
-from .. import StateSetComparison, TlcResult, align_vacuity, compare_orbits, compare_results, compare_states, run_tlc
 from ..common.process import OnProgress, Simulation
 from ..specs.spec_progress import SpecProgress
-from .comparison import iter_permutations, read_dump
+from .comparison import (
+    StateSetComparison,
+    align_vacuity,
+    compare_orbits,
+    compare_results,
+    compare_states,
+    iter_permutations,
+    read_dump,
+)
 from .configuration import PROPERTY_OF, select_invariants
 from .custom_specs import COARSER_MARKER, ORDERED_MARKER
 from .first_difference import FirstDifference, find_first_difference
 from .mapping import get_state_mapping
 from .outcome import CrossCheck
 from .report import format_comparison, format_simulation, summarize_state_sets
+from .result import TlcResult
+from .runner import run_tlc
 from .specification import Specification
 from .supplied_checks import examine_module, explain_module_error
 from .transitions import describe_precede_path, describe_tlc_path

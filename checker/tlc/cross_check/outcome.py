@@ -27,9 +27,11 @@ from precede.checker.support.formats import TLC, WRITTEN_SPEC
 from precede.checker.support.progress import counted, join_with_and
 from precede.checker.support.stop_reason import StopReason, reason_of
 from precede.checker.support.verdicts import Verdict, append_restrictions
-from .. import ComparisonRow, StateSetComparison, TlcResult, trace_to_schedule
+from .comparison import ComparisonRow, StateSetComparison
 from .first_difference import FirstDifference
+from .replay import trace_to_schedule
 from .report import describe_unmatched, format_first_difference, summarize_state_sets
+from .result import TlcResult
 from .specification import Specification, WrittenFiles
 from .unmatched_fields import UnmatchedFields
 

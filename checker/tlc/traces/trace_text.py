@@ -11,9 +11,9 @@ from functools import lru_cache
 from rich.text import Text
 
 from precede.checker.core.trace.values import printable
-from precede.checker.render import Arrow, Chart, Row, draw_text
+from precede.checker.render.chart import Arrow, Chart, Row
 from precede.checker.render.report import WIDTH, fit_lines
-from precede.checker.render.text import MAX_ROWS
+from precede.checker.render.text import MAX_ROWS, draw_text
 from precede.checker.support.errors import UsageError
 from precede.checker.support.shell import format_command
 from ..common.values import format_value

@@ -110,5 +110,5 @@ def can_shadow(folder: Path) -> bool:
 
 
 def run_precede(*arguments: str, seconds: float = 900) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, "-m", "precede.checker.cli", *arguments]
+    command = [sys.executable, "-m", "precede", *arguments]
     return subprocess.run(command, capture_output=True, text=True, timeout=seconds)

@@ -15,7 +15,9 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
 from precede.checker.search.explicit import explore, iter_full_states
-from precede.checker.tlc import StateSetComparison, TlcResult, compare_states, run_tlc
+from precede.checker.tlc.cross_check.comparison import StateSetComparison, compare_states
+from precede.checker.tlc.cross_check.result import TlcResult
+from precede.checker.tlc.cross_check.runner import run_tlc
 from tests.common.support.java import needs_java as needs_java
 
 MODELS = ("rst", "ks", "jang")

@@ -193,7 +193,7 @@ def test_it_listens_on_the_loopback_interface_only(server):
 def test_the_command_prints_an_address_and_ends_with_ctrl_c(tmp_path):
     import signal
 
-    command = [sys.executable, "-m", "precede.checker.cli", "step", write_user_model(tmp_path), "--sends", "2"]
+    command = [sys.executable, "-m", "precede", "step", write_user_model(tmp_path), "--sends", "2"]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     try:
         first = process.stdout.readline()

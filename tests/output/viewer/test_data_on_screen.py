@@ -14,7 +14,7 @@ from precede.checker.output.viewer.comparison import build_view
 from precede.checker.output.viewer.example_run import build_example_document
 from precede.checker.output.viewer.html_builder import bundle_script, embed_json
 from precede.checker.papers.counterexample_files import FOLDER
-from precede.checker.render import chart_of
+from precede.checker.render.trace_chart import chart_of
 from tests.common.fixtures.schedules import random_trace
 from tests.common.support.browser import (
     click,

@@ -9,7 +9,7 @@ from precede import check, read_trace
 from precede.checker.cli import run
 from precede.checker.output.viewer import build_document
 from precede.checker.output.viewer.tla_document import build_tla_document
-from precede.checker.render import draw_diagram
+from precede.checker.render.renderer import draw_diagram
 from precede.checker.tlc.common.values import parse_state
 from precede.checker.tlc.traces.tla_trace import Action, Failure, build_trace
 from tests.common.fixtures.example_nodes import node, on_receive

@@ -1,4 +1,4 @@
-"""Tests of guided random search (`precede seek`): it finds planted and known bugs with up to five processes, and the
+"""Tests of guided random search: it finds planted and known bugs with up to five processes, and the
 same seed gives the same runs.
 
 A walk is one random run. A replay reports "there" if the violation is reproduced.
@@ -236,12 +236,25 @@ def test_the_trace_can_be_replayed_and_made_smaller_by_exploration(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file = str(tmp_path / "x.json")
-    asked = ["seek", "rst", "--reading", "RST-1b", "--processes", "5", "--sends", "6", "--property", "CausalOrder"]
+    asked = [
+        "check",
+        "--search",
+        "directed",
+        "rst",
+        "--reading",
+        "RST-1b",
+        "--processes",
+        "5",
+        "--sends",
+        "6",
+        "--property",
+        "CausalOrder",
+    ]
     assert run([*asked, "--trace", file]) == 12
     out = capsys.readouterr().out
     assert "made smaller" in out and "3 processes, 2 sends, 4 steps" in out and f"trace written to {file}" in out
     trace = read_trace(file)
-    assert replay(trace).same and trace.source == "precede seek"
+    assert replay(trace).same and trace.source == "precede check --search directed"
     small = shrink_trace(load_model("rst", ["RST-1b"]), trace, "CausalOrder", explore_seconds=60)
     assert small.verdict == "proved smallest"
 
@@ -250,7 +263,7 @@ def test_the_trace_can_be_replayed_and_made_smaller_by_exploration(
 def test_ctrl_c_and_the_time_limit_end_a_search_cleanly(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert run(["seek", "ks", "--time-limit", "0.3"]) == 3
+    assert run(["check", "--search", "directed", "ks", "--time-limit", "0.3"]) == 3
     assert "the time limit of 0.3 s was reached" in capsys.readouterr().out
     calls = iter(range(10**9))
     take = Walk.execute
@@ -261,7 +274,7 @@ def test_ctrl_c_and_the_time_limit_end_a_search_cleanly(
         take(walk, *arguments, **named)
 
     monkeypatch.setattr(Walk, "execute", interrupted)
-    assert run(["seek", "ks"]) == 3
+    assert run(["check", "--search", "directed", "ks"]) == 3
     assert "the search ended: interrupted" in capsys.readouterr().out
 
 

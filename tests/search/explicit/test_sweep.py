@@ -15,9 +15,11 @@ import pytest
 from precede.checker.core.bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES, Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.tla_specs import require_expressible
 from precede.checker.search.explicit import Limits, explore, iter_states
 from precede.checker.support.errors import UsageError
-from precede.checker.tlc import compare_results, require_expressible, run_tlc
+from precede.checker.tlc.cross_check.comparison import compare_results
+from precede.checker.tlc.cross_check.runner import run_tlc
 from precede.models.catalog import CATALOG
 from tests.common.oracles.reference_explorer import ReferenceExplorer, to_direct_state
 from tests.common.support.java import needs_java

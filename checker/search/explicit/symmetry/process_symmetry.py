@@ -54,7 +54,6 @@ UNREDUCED_STATES = 5_000
 SAMPLE_WALKS = 300
 """The number of random runs after the search."""
 
-SYMMETRY_OPTION = SymmetryRefused.option
 NOT_APPLICABLE = "does not apply"
 NUMBERS_MATTER = "process numbers matter to the model"
 REASONS = {
