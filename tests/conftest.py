@@ -8,12 +8,15 @@ duration is long gets `slow` by itself (`tests.common.support.tiers`). `@pytest.
 
 from __future__ import annotations
 
+import atexit
 import compileall
 import gc
 import os
 import re
+import shutil
 import signal
 import sys
+import tempfile
 from collections.abc import Iterable, Iterator
 from dataclasses import fields
 from pathlib import Path
@@ -40,6 +43,8 @@ JAVA_OPTIONS = (
 
 os.environ.setdefault("JDK_JAVA_OPTIONS", " ".join(JAVA_OPTIONS))
 os.environ["PRECEDE_GITHUB_API"] = "none:"  # no test may download from the real host
+os.environ["PRECEDE_SECRET_DIR"] = tempfile.mkdtemp(prefix="precede-secret-")  # and no node may write to the real home
+atexit.register(shutil.rmtree, os.environ["PRECEDE_SECRET_DIR"], ignore_errors=True)
 
 signal.signal(signal.SIGINT, signal.default_int_handler)
 """Commands that are started in the background ignore Ctrl-C, and so would all that tests start."""

@@ -1,14 +1,17 @@
 """One TCP connection between two nodes: records with a length, optional authentication, and the handshake.
 
-Each side first writes a *preamble*: `MAGIC`, the wire version, whether it has a secret, and a nonce. Then come
-*wire records*: four bytes of length and the contents. With a secret, the contents end in an HMAC-SHA256 of the record's
-number and its data, under a key that depends on the secret, both nonces and the direction. So records cannot be forged,
-replayed or reordered. They are not encrypted; TLS does that.
+Each side first writes a *preamble*: `MAGIC`, the wire version, the `SecretKind` that it demands, and a nonce. Then
+come *wire records*: four bytes of length and the contents. With a secret, the contents end in an HMAC-SHA256 of the
+record's number and its data, under a key that depends on the secret, both preambles and the direction. So records
+cannot be forged, replayed or reordered. They are not encrypted; TLS does that.
 
-The first record of each side is a `Hello`. The others are frames, which carry packets and acknowledgements.
+If one side demands the account secret and the other none, the latter may write a second preamble, with that secret. So
+the members of a group can give up `insecure=True` one at a time.
 
-The nonce begins with `_LIFE_MARK` and the node's life; the rest is drawn for each connection. Releases up to 0.8 draw
-all of it, and so accept any. A side that names its life also takes the records `QUESTION` and `ANSWER` among frames.
+The first record of each side is a `Hello`. The others are frames, which carry packets and acknowledgements, and the
+records `QUESTION` and `ANSWER`.
+
+The nonce begins with `_LIFE_MARK` and the node's life; the rest is drawn for each connection.
 """
 
 from __future__ import annotations
@@ -18,13 +21,15 @@ import hmac
 import secrets
 import ssl
 from collections.abc import Callable
+from contextlib import suppress
 from typing import NamedTuple
 
 import msgpack
 
 from .codec import require_shallow, unpack
-from .errors import FrameError, PeerRefused, StateLost
+from .errors import OLD_RELEASE, OLD_RELEASE_REMEDY, FrameError, PeerRefused, StateLost
 from .frames import MAX_FRAME_BYTES, WIRE_VERSION
+from .secret import Secret, SecretKind
 from .tls import TlsSession
 
 MAGIC = b"precede"
@@ -35,10 +40,11 @@ _SECOND_LIFE = b"second life"
 """The record that takes the place of a `Hello` to stop a node."""
 QUESTION, ANSWER = b"?", b"!"
 """The first byte of a record that asks whether a node still runs, and of the answer. In both, the life of the newcomer
-that wants its place follows, if that has named one. No frame begins like this."""
+that wants its place follows. No frame begins like this."""
 MAC_BYTES = 32
 MAX_HELLO_BYTES = 1 << 17
-OTHER_SECRET = "it has another secret: give all members the same secret="
+OTHER_SECRET = "it has another secret"
+_SAME_SECRET_REMEDY = "give all members the same secret="
 _TLS_STARTS = (b"\x15\x03", b"\x16\x03")
 """An alert and a handshake."""
 
@@ -52,6 +58,14 @@ class Hello(NamedTuple):
     greeting: bytes
 
 
+class _Preamble(NamedTuple):
+    secret_kind: int
+    nonce: bytes
+
+    def encode(self) -> bytes:
+        return MAGIC + bytes([WIRE_VERSION, self.secret_kind]) + self.nonce
+
+
 class Connection:
     """A stream of records. Reading raises FrameError for bad data, and EOFError or OSError when the stream breaks."""
 
@@ -60,8 +74,9 @@ class Connection:
         self._tls: TlsSession | None = None
         self._write_key = self._read_key = b""  # the HMAC key of each direction; empty without a secret
         self._written = self._read = 0  # the number of the last signed record in each direction
-        self.life: bytes | None = None
-        """The life of the other side, after `open`; None for an earlier release."""
+        self._secret = Secret(SecretKind.NONE)
+        self.life = b""
+        """The life of the other side, after `open`."""
         self.on_data: Callable[[], None] = lambda: None
         """Called when any bytes have arrived, so that a slow link does not pass for a silent one."""
 
@@ -100,20 +115,32 @@ class Connection:
         """Close the connection at once."""
         self.writer.transport.abort()
 
-    async def open(self, secret: bytes | None, is_client: bool, life: bytes = b"") -> None:
-        """Exchange the preambles. Raises PeerRefused for another version, or if only one side has a secret."""
-        nonce_start = _LIFE_MARK + life if life else b""
-        nonce = nonce_start + secrets.token_bytes(NONCE_BYTES - len(nonce_start))
-        own = MAGIC + bytes([WIRE_VERSION, secret is not None]) + nonce
-        self._write_bytes(own)
-        other = await self._read_preamble(has_secret=secret is not None)
-        if secret:
-            preambles = own + other if is_client else other + own
-            from_client, from_server = (hmac.digest(secret, role + preambles, "sha256") for role in (b"C", b"S"))
+    async def open(self, secret: Secret, is_client: bool, life: bytes) -> None:
+        """Exchange the preambles. Raises PeerRefused for another version, or another kind of secret."""
+        self._secret = secret
+        own = self._write_preamble(secret.kind, life)
+        other = await self._read_preamble()
+        kinds = own.secret_kind, other.secret_kind
+        if kinds == (SecretKind.NONE, SecretKind.ACCOUNT) and secret.key:
+            own = self._write_preamble(SecretKind.ACCOUNT, life)
+        elif kinds == (SecretKind.ACCOUNT, SecretKind.NONE):
+            with suppress(EOFError, ConnectionError):  # a node without that secret closes the connection
+                other = await self._read_preamble()
+        if own.secret_kind != other.secret_kind:
+            raise PeerRefused(_explain_secret_kinds(own.secret_kind, other.secret_kind))
+        self.life = other.nonce.removeprefix(_LIFE_MARK)[:LIFE_BYTES]
+        if own.secret_kind != SecretKind.NONE:
+            preambles = own.encode() + other.encode() if is_client else other.encode() + own.encode()
+            from_client, from_server = (hmac.digest(secret.key, role + preambles, "sha256") for role in (b"C", b"S"))
             self._write_key, self._read_key = (from_client, from_server) if is_client else (from_server, from_client)
 
-    async def _read_preamble(self, has_secret: bool) -> bytes:
-        """Check the other side's preamble, note its `life`, and return it."""
+    def _write_preamble(self, kind: SecretKind, life: bytes) -> _Preamble:
+        start = _LIFE_MARK + life
+        preamble = _Preamble(kind, start + secrets.token_bytes(NONCE_BYTES - len(start)))
+        self._write_bytes(preamble.encode())
+        return preamble
+
+    async def _read_preamble(self) -> _Preamble:
         start = await self._read_exactly(len(MAGIC))
         if start.startswith(_TLS_STARTS):
             raise PeerRefused("only that process was given ssl")
@@ -122,14 +149,11 @@ class Connection:
         (version,) = await self._read_exactly(1)
         if version != WIRE_VERSION:
             raise PeerRefused(f"it uses version {version} of the wire format, and this node version {WIRE_VERSION}")
-        (secret_flag,) = await self._read_exactly(1)
+        (secret_kind,) = await self._read_exactly(1)
         nonce = await self._read_exactly(NONCE_BYTES)
-        if bool(secret_flag) != has_secret:
-            holder = "this node" if has_secret else "that process"
-            raise PeerRefused(f"only {holder} was given a secret: give all members the same secret=")
-        if nonce.startswith(_LIFE_MARK):
-            self.life = nonce.removeprefix(_LIFE_MARK)[:LIFE_BYTES]
-        return MAGIC + bytes([version, secret_flag]) + nonce
+        if not nonce.startswith(_LIFE_MARK):
+            raise PeerRefused(f"it {OLD_RELEASE}")
+        return _Preamble(secret_kind, nonce)
 
     def write(self, data: bytes) -> None:
         """Write a record."""
@@ -149,8 +173,16 @@ class Connection:
         self._read += 1
         data, signature = data[:-MAC_BYTES], data[-MAC_BYTES:]
         if not hmac.compare_digest(signature, _sign(self._read_key, self._read, data)):
-            raise PeerRefused(OTHER_SECRET) if self._read == 1 else FrameError("a record is not authentic")
+            raise self._refuse_other_secret() if self._read == 1 else FrameError("a record is not authentic")
         return data
+
+    def _refuse_other_secret(self) -> PeerRefused:
+        if file := self._secret.file:
+            return PeerRefused(
+                f"{OTHER_SECRET} than that in {file}, as a node of another account or machine has. If it is a member, "
+                + _SAME_SECRET_REMEDY
+            )
+        return PeerRefused(f"{OTHER_SECRET}: {_SAME_SECRET_REMEDY}")
 
     def write_hello(self, hello: Hello) -> None:
         """Write the first record."""
@@ -177,6 +209,18 @@ class Connection:
         if type(fields) is not tuple or tuple(map(type, fields)) != (int, str, str, bytes):
             raise FrameError("its greeting has the wrong fields")
         return Hello(*fields)
+
+
+def _explain_secret_kinds(own: int, other: int) -> str:
+    if SecretKind.GIVEN in (own, other):
+        holder = "this node" if own == SecretKind.GIVEN else "that process"
+        return f"only {holder} was given a secret: {_SAME_SECRET_REMEDY}"
+    if own == SecretKind.NONE:
+        return f"it demands the secret of its account, which this node does not have: {_SAME_SECRET_REMEDY}"
+    return (
+        "it has no secret. If it runs precede 0.15, give this node insecure=True until all members are upgraded; if it "
+        f"runs an earlier release, {OLD_RELEASE_REMEDY}"
+    )
 
 
 def _sign(key: bytes, number: int, data: bytes) -> bytes:

@@ -1,6 +1,6 @@
 """Validates the network settings of a node: the addresses of its group, and how members authenticate each other.
 
-Unless all addresses are on this machine, a shared secret or mutual TLS must keep strangers out. Every mistake raises
+Unless all addresses are on this machine, TLS must keep strangers from reading the messages. Every mistake raises
 SetupError.
 """
 
@@ -131,8 +131,8 @@ def build_endpoints(
     """Validate the arguments of `connect`.
 
     `peers` has the address of every member, `me` included. `listen` replaces the own address, and `via` that of a peer,
-    as behind a proxy. `insecure` allows other machines without a secret or TLS. Only after the first epoch may
-    the numbers of the members have gaps.
+    as behind a proxy. `insecure` allows other machines without TLS. Only after the first epoch may the numbers of the
+    members have gaps.
     """
     members = _parse_members(peers)
     has_gaps = max(members) > len(members)
@@ -166,11 +166,11 @@ def _parse_via(via: Mapping[int, AnyAddress] | None, members: dict[int, Address]
 
 
 def _require_protection(endpoints: Endpoints) -> Endpoints:
-    """Return the endpoints, unless a stranger on another machine could pass for a member through them."""
-    if endpoints.insecure or endpoints.secret:
+    """Return the endpoints, unless a stranger could read the messages or pass for a member through them."""
+    if endpoints.insecure:
         return endpoints
     if endpoints.tls:
-        if any(context.verify_mode != ssl.CERT_REQUIRED for context in endpoints.tls):
+        if not endpoints.secret and any(context.verify_mode != ssl.CERT_REQUIRED for context in endpoints.tls):
             raise SetupError(
                 "ssl: both sides must require a certificate (verify_mode = CERT_REQUIRED), or anybody could connect; "
                 "use load_tls, or add secret="
@@ -180,8 +180,9 @@ def _require_protection(endpoints: Endpoints) -> Endpoints:
     own = Address(*own.getsockname()[:2]) if isinstance(own, socket.socket) else own
     for address in (own, *endpoints.routes.values()):
         if not address.is_loopback:
+            risk = "read the messages, which a secret does not hide" if endpoints.secret else "send and read messages"
             raise SetupError(
-                f"{address} is not on loopback, so strangers could send and read messages: give secret= or ssl=, or "
+                f"{address} is not on loopback, so strangers could {risk}: give connect ssl=load_tls(...), or "
                 "insecure=True on a network that you trust"
             )
     return endpoints

@@ -59,6 +59,8 @@ class NodeClosed(NodeError):
     """The node is not running."""
 
 
+OLD_RELEASE_REMEDY = "stop all members, upgrade them, and start them again"
+OLD_RELEASE = f"runs a release before precede 0.15: {OLD_RELEASE_REMEDY}"
 REVISED_CHANGE_REMEDY = (
     "If the change that adds this node was revised, start it with the revised list and a new file (path=). No peer has "
     "got the messages that it has sent so far, so send them again"

@@ -33,6 +33,7 @@ from .endpoints import Address, Endpoints, read_members
 from .errors import REVISED_CHANGE_REMEDY, FrameError, PeerRefused, SetupError, StateLost, log
 from .frames import decode_envelope
 from .peers import Peer, Received
+from .secret import choose_secret
 from .tls import explain_certificate_alert
 
 HANDSHAKE_SECONDS = 10.0
@@ -49,7 +50,10 @@ _WITHOUT_TLS = ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE")
 
 class Network:
     """The connections of one node. It calls `on_change` when the core has had an input or a connection has changed, and
-    `on_failure` with an error after which the node cannot go on. A peer may be silent for `timeout` seconds."""
+    `on_failure` with an error after which the node cannot go on. A peer may be silent for `timeout` seconds.
+
+    Raises SetupError if it needs the account secret, and cannot use that.
+    """
 
     def __init__(
         self,
@@ -60,7 +64,7 @@ class Network:
         on_failure: Callable[[Exception], None],
     ) -> None:
         self._core, self._endpoints, self._on_change, self._on_failure = core, endpoints, on_change, on_failure
-        self._timeout = timeout
+        self._timeout, self._secret = timeout, choose_secret(endpoints)
         self.peers: dict[int, Peer] = {}
         self._life = secrets.token_bytes(LIFE_BYTES)
         self._handshakes: dict[Connection, asyncio.Task[None]] = {}
@@ -230,7 +234,7 @@ class Network:
             async with asyncio.timeout(HANDSHAKE_SECONDS):
                 if self._endpoints.tls:
                     await connection.start_tls(self._endpoints.tls.server)
-                await connection.open(self._endpoints.secret, is_client=False, life=self._life)
+                await connection.open(self._secret, is_client=False, life=self._life)
                 try:
                     hello = await connection.read_hello()
                 except PeerRefused:
@@ -276,7 +280,7 @@ class Network:
                     return  # while nobody listens on a port of this machine, TCP may connect that port with itself
                 if tls:
                     await connection.start_tls(tls.client, address.host)
-                await connection.open(self._endpoints.secret, is_client=True, life=self._life)
+                await connection.open(self._secret, is_client=True, life=self._life)
                 if self._is_wanted(peer):
                     self._refuse_if_superseded(peer, connection)
                 connection.write_hello(self._build_hello(peer.number))
@@ -317,12 +321,8 @@ class Network:
             )
         self._refuse_if_superseded(peer, connection)
         if peer.is_taken(connection.life):
-            # Ask the connected life whether it still runs; an earlier release, which names none, gets a heartbeat.
-            # Either record also ends the connection with a host that has been restarted.
-            if peer.connections[-1].life:
-                self._write_if_possible(peer, QUESTION + (connection.life or b""))
-            else:
-                self._write_if_possible(peer, self._core.build_greeting(peer.number, wants_answer=True))
+            # Ask the connected life whether it still runs. That also ends the connection with a restarted host.
+            self._write_if_possible(peer, QUESTION + connection.life)
             raise ConnectionError("another node is connected in its place")
 
     def _write_if_possible(self, peer: Peer, record: bytes) -> None:
@@ -430,7 +430,7 @@ class Network:
                 if record[:1] == QUESTION:
                     self._write_if_possible(peer, ANSWER + record[1 : 1 + LIFE_BYTES])
                 elif record[:1] == ANSWER:
-                    peer.note_answer(connection, record[1 : 1 + LIFE_BYTES] or None)
+                    peer.note_answer(connection, record[1 : 1 + LIFE_BYTES])
                 elif not self.is_paused:
                     self._receive(peer.number, record)
         except FrameError as error:
@@ -458,7 +458,7 @@ class _ProblemLog:
         """Report an accepted connection whose handshake has failed, unless dialling a peer has shown the same."""
         if any(problem == peer.problem for peer in peers):
             is_new = False
-        elif problem == OTHER_SECRET:
+        elif problem.startswith(OTHER_SECRET):
             is_new = _add_new(self._hosts_with_other_secret, host)
         else:
             is_new = _add_new(self._of_strangers, problem)

@@ -65,8 +65,9 @@ def connect(
         path: An SQLite file for the state, from which the node goes on after a crash.
         fsync: Wait for the disk at each commit, so that the state also survives a power failure.
         secret: At least 16 bytes that all members share. They authenticate every frame, but do not encrypt it.
-        ssl: Contexts for mutual TLS, as `load_tls` returns them.
-        insecure: Allow addresses beyond loopback without `secret` or `ssl`.
+            Without `secret` and `ssl`, the node uses the secret of this account, and admits no node of another.
+        ssl: Contexts for mutual TLS, as `load_tls` returns them. Addresses beyond loopback need them.
+        insecure: Allow addresses beyond loopback without `ssl`. Without `secret` and `ssl`, also admit anybody.
         listen: The address or socket to listen on, if it is not this process's entry in `peers`.
         via: Other addresses by which to reach some peers, such as those of tunnels.
         log: A file for this node's sends and deliveries, which `precede audit` reads.

@@ -51,7 +51,7 @@ class Peer:
         """The life that was admitted last."""
         self._former_lives: dict[bytes, Received | None] = {}
         """What had arrived when each other life lost its place; None for one that must stop in any case."""
-        self._rivals: dict[bytes | None, None] = {}
+        self._rivals: dict[bytes, None] = {}
         """The newcomers about which the present life has answered, as an ordered set."""
         self._last_contact: float | None = None
         self._silent_checks = self._unconnected_checks = 0
@@ -65,21 +65,21 @@ class Peer:
         """Note that bytes of the peer have arrived."""
         self._last_contact, self._silent_checks = time.time(), 0
 
-    def must_stop(self, life: bytes | None, received: Received) -> bool:
+    def must_stop(self, life: bytes, received: Received) -> bool:
         """Return whether a life has lost its place for good, since another one runs or has sent packets meanwhile."""
         return life in self._former_lives and self._former_lives[life] != received
 
-    def is_taken(self, life: bytes | None) -> bool:
+    def is_taken(self, life: bytes) -> bool:
         """Return whether another life is connected."""
         return bool(self.connections) and life != self._life
 
-    def note_answer(self, connection: Connection, newcomer: bytes | None) -> None:
+    def note_answer(self, connection: Connection, newcomer: bytes) -> None:
         """Note that the other side of a connection still ran after `newcomer` had been turned away."""
         if connection in self.connections:
             self._rivals[newcomer] = None
             _drop_oldest(self._rivals)
 
-    def retire_if_rival(self, life: bytes | None) -> bool:
+    def retire_if_rival(self, life: bytes) -> bool:
         """Return whether a life whose place `is_taken` has run beside the present one. If so, it `must_stop`."""
         if life not in self._rivals or self.connections[-1].writer.is_closing():
             return False
@@ -95,7 +95,7 @@ class Peer:
         """Add a connection whose handshake has succeeded."""
         if connection.life != self._life:
             self._retire(self._life, received)
-            self._former_lives.pop(connection.life or b"", None)
+            self._former_lives.pop(connection.life, None)
             self._life = connection.life
             self._rivals.clear()
         self.reported.discard(self.problem)

@@ -14,10 +14,13 @@ import pytest
 
 from precede import audit
 from precede.checker.runtime import connection, network
+from precede.checker.runtime.secret import Secret, SecretKind
 from precede.runtime import NodeClosed, PeerRefused, SetupError, StateLost, StorageError, connect, load_tls
 from tests.common.support.nodes import in_event_loop, is_waiting, read
 
 SECRET = "sixteen bytes or more"
+PREAMBLE = b"precede\x01\x01\xf1\x1f\xe5" + bytes(13)
+"""That of a node which was given a secret."""
 
 
 @in_event_loop
@@ -148,9 +151,9 @@ async def test_a_restarted_node_outlives_a_wrongly_started_peer(ports, tmp_path)
 
 @in_event_loop
 async def test_a_node_that_has_failed_does_not_finish_a_handshake(ports, tmp_path):
-    async with ports.node(1, path=tmp_path / "1.db") as one:
+    async with ports.node(1, path=tmp_path / "1.db", secret=SECRET) as one:
         peer = connection.Connection(*await asyncio.open_connection(*ports.peers(2)[1]))
-        await peer.open(None, is_client=True)
+        await peer.open(Secret(SecretKind.GIVEN, SECRET.encode()), is_client=True, life=b"life")
         one._driver.network.stop_reading()  # as after a failed commit, when its greeting would acknowledge too much
         peer.write_hello(connection.Hello(2, "", "", b""))
         with pytest.raises(EOFError):
@@ -212,7 +215,7 @@ async def test_another_version_is_refused(ports):
 
 @pytest.mark.parametrize(
     "data",
-    [b"GET / HTTP/1.1\r\n\r\n", b"precede\x01\x01" + bytes(16) + b"\xff" * 4, b"precede\x01\x01" + bytes(16 + 4)],
+    [b"GET / HTTP/1.1\r\n\r\n", PREAMBLE + b"\xff" * 4, PREAMBLE + bytes(4)],
     ids=["other protocol", "huge record", "no signature"],
 )
 @in_event_loop
@@ -239,9 +242,9 @@ async def test_silent_strangers_do_not_keep_a_member_out(ports, monkeypatch):
             writer.close()
 
 
-@pytest.mark.parametrize("secret", [SECRET, None])
+@pytest.mark.parametrize("options", [{"secret": SECRET}, {}, {"insecure": True}], ids=["given", "account", "none"])
 @in_event_loop
-async def test_a_frame_that_is_changed_on_its_way_costs_a_connection_and_is_sent_again(secret, ports):
+async def test_a_frame_that_is_changed_on_its_way_costs_a_connection_and_is_sent_again(options, ports):
     changes = [b"pay 900"]
 
     async def tamper(reader, writer):
@@ -256,8 +259,8 @@ async def test_a_frame_that_is_changed_on_its_way_costs_a_connection_and_is_sent
     with socket.create_server(("127.0.0.1", 0)) as nobody:
         async with (
             await asyncio.start_server(tamper, sock=ports.sockets[3].dup()),
-            ports.node(1, secret=secret, via={2: ports.peers(3)[3]}) as one,
-            ports.node(2, secret=secret, via={1: nobody.getsockname()}) as two,
+            ports.node(1, via={2: ports.peers(3)[3]}, **options) as one,
+            ports.node(2, via={1: nobody.getsockname()}, **options) as two,
         ):
             await one.send(b"pay 100")
             assert await read(two, 1) == [b"pay 100"] and not changes

@@ -14,7 +14,6 @@ import pytest
 
 import precede
 from precede.checker.runtime import connection, event_log, network
-from precede.checker.runtime.frames import WIRE_VERSION
 from precede.checker.runtime.step_records import locate_steps
 from precede.checker.runtime.storage import Storage
 from precede.runtime import StateLost, StorageError, load_tls
@@ -106,35 +105,6 @@ class TestTwoLives:
                 await one.flush()
             assert await read(two, 1) == [b"again"]
         assert "two nodes run" not in caplog.text
-
-    @in_event_loop
-    async def test_an_original_that_does_not_name_its_life_gets_only_frames_and_keeps_its_place(self, ports, tmp_path):
-        async with ports.node(2, via={1: ports.peers(4)[4]}) as two:
-            async with ports.node(1, path=tmp_path / "1.db") as one:
-                await one.wait_connected()
-                await one.backup(tmp_path / "copy.db")
-            async with ports.node(1, path=tmp_path / "1.db") as one:
-                one._driver.network._life = b""
-                await one.wait_connected()
-                await wait_until(lambda: two.connected)
-                link, written = two._driver.network, []
-                write = link.write
-                link.write = lambda peer, record: (written.append(record[0]), write(peer, record))
-                async with ports.node(1, path=tmp_path / "copy.db", listen=ports.sockets[3].dup()) as copy:
-                    await wait_until(lambda: len(written) >= 3)
-                    await one.send(b"original")
-                    assert await read(two, 1) == [b"original"]
-                    assert set(written) == {WIRE_VERSION} and not copy.connected
-
-    @in_event_loop
-    async def test_a_release_that_does_not_name_its_life_connects_and_restarts(self, ports, tmp_path):
-        async with ports.node(2) as two:
-            for life in (b"", b"", b"life", b""):
-                async with ports.node(1, path=tmp_path / "1.db") as one:
-                    one._driver.network._life = life
-                    await one.send(life)
-                    await one.flush()
-            assert await read(two, 4) == [b"", b"", b"life", b""]
 
 
 async def converse(node, receive, count):
@@ -375,7 +345,7 @@ class TestPort:
                 await wait_until(lambda: one.connected)
             for length in range(5):
                 reader, writer = await asyncio.open_connection(*ports.peers(1)[1])
-                writer.write(connection.MAGIC + b"\x01\x01" + bytes(16) + (2**30 + length).to_bytes(4))
+                writer.write(connection.MAGIC + b"\x01\x01\xf1\x1f\xe5" + bytes(13) + (2**30 + length).to_bytes(4))
                 await reader.read()
                 writer.close()
             assert caplog.text.count("a record has") == 3

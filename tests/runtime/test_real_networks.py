@@ -85,7 +85,7 @@ class TestTls:
         assert not [text for text in caplog.messages if text.startswith("process 1") and problem in text]
 
     @in_event_loop
-    async def test_it_works_with_the_tls_of_asyncio_which_earlier_releases_use(self, issue):
+    async def test_it_works_with_the_tls_of_asyncio(self, issue):
         tls, data = load_tls(*issue()), bytes(range(256)) * 1000
         for is_server in (True, False):
             near, far = socket.socketpair()
@@ -189,7 +189,8 @@ from precede.runtime import connect
 
 async def main(count, options, me):
     peers, payloads = {1: "1.test:7000", 2: "2.test:7000"}, [b"%100d" % number for number in range(count)]
-    async with connect("ks", me=me, peers=peers, secret="sixteen bytes or more", linger=90, **options) as node:
+    options |= {"secret": "sixteen bytes or more", "insecure": True}
+    async with connect("ks", me=me, peers=peers, linger=90, **options) as node:
         if me == 1:
             for payload in payloads:
                 await node.send(payload)
