@@ -49,7 +49,7 @@ def _link_sources() -> Path:
         target.mkdir(parents=True)
         for package, folder in folders.items():
             (target / package.removeprefix("precede.")).symlink_to(ROOT / folder, target_is_directory=True)
-    for name in ("__init__", "runtime"):
+    for name in ("__init__", "runtime", "scripting"):
         (stubs / f"{name}.pyi").symlink_to(entrance / f"{name}.py")
     for module in entrance.glob("*.py"):
         (tree / module.name).symlink_to(module)

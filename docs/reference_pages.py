@@ -15,6 +15,7 @@ import click
 import precede
 import precede.models
 import precede.runtime
+import precede.scripting
 from precede.checker.cli import cli
 
 WIDTH = 100
@@ -23,7 +24,7 @@ WIDTH = 100
 def build_pages() -> dict[str, str]:
     """Return the text of each page by its path below docs/."""
     root = click.Context(cli, info_name="precede", terminal_width=WIDTH, **cli.context_settings)
-    modules = precede, precede.models, precede.runtime
+    modules = precede, precede.models, precede.runtime, precede.scripting
     pages = {
         "commands.md": ["# All commands", *_describe_commands(cli, root)],
         "functions.md": ["# All functions", *(part for module in modules for part in _describe_module(module))],

@@ -89,7 +89,8 @@ def test_the_wheel_has_the_files_of_the_four_folders_and_no_others(built, tracke
     source_files = {name for name in tracked if name.startswith(("models/", "checker/", "proofs/", "tla/"))}
     source_files -= {name for name in tracked if name.endswith(".svg")}  # only the manual shows these pictures
     wheel_files = read_wheel(built["wheel"]).keys()
-    assert wheel_files == source_files | {"__init__.py", "__main__.py", "pytest_plugin.py", "runtime.py", "py.typed"}
+    modules = {"__init__.py", "__main__.py", "log_generator.py", "pytest_plugin.py", "runtime.py", "scripting.py"}
+    assert wheel_files == source_files | modules | {"py.typed"}
 
 
 @pytest.fixture(scope="module")

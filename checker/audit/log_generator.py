@@ -1,6 +1,6 @@
 """Generate test logs of any size: causally ordered traffic with known, planted violations (vectorised with NumPy).
 
-    python -m precede.checker.audit.log_generator FILE --events 1000000 --violations 100
+    python -m precede.log_generator FILE --events 1000000 --violations 100
 
 All messages to one destination take the same time, so causal order holds. A planted violation swaps two consecutive
 deliveries at a process, where the second message causally follows the first: it has the same sender (which violates

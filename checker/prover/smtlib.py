@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 import z3
 
+from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import require_writable, write_text
 from precede.proofs.framework.conditions import Condition
@@ -85,6 +86,7 @@ def _remove_export(folder: Path) -> None:
         raise EnvironmentProblem(f"--smt2 {folder}: cannot replace the earlier files: {error.strerror}") from None
 
 
+@explain_arguments
 def export_claims(ids: Sequence[str] | str, folder: str | Path) -> list[Path]:
     """Decide claims of the papers (all, if `ids` is empty), write their conditions, and return the paths.
 

@@ -22,7 +22,7 @@ from .source import CLASS_MODEL, is_javascript, split_class_name
 
 _DRIVER = '''
 try:  # only precede can pin the clock and the random numbers of a whole program in Python or Node
-    from precede.checker.programs.control import build_environment
+    from precede.scripting import build_environment
 
     ENVIRONMENT = build_environment("on")
 except ImportError:

@@ -8,9 +8,9 @@ import json
 import pytest
 import z3
 
-from precede import prove
+from precede import export_claims, prove
 from precede.checker.cli import run
-from precede.checker.prover.smtlib import Query, claim_queries, export_claims, write_queries
+from precede.checker.prover.smtlib import Query, claim_queries, write_queries
 from precede.proofs.framework.conditions import Condition
 from tests.common.oracles.cvc5_check import check, solve
 from tests.common.support.platforms import needs_posix

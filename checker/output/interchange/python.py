@@ -28,15 +28,9 @@ _TEMPLATE = '''"""{title}
 {steps}{violation}
 """
 
-from precede.checker.core.bounds import Bounds
-from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.loading import load_model
-from precede.checker.core.properties import select_properties
-from precede.checker.core.result import {events}
-from precede.checker.core.semantics import Run
-from precede.checker.core.semantics.event_text import describe
-from precede.checker.core.semantics.monitor import Monitor
+from precede.scripting import (
 {imports}
+)
 {more}
 bounds = {bounds}
 model = load_model({model!r}, {readings!r}, {settings!r})
@@ -45,6 +39,7 @@ schedule = [
 {schedule}
 ]
 '''
+_IMPORTS = ("Bounds", "ModelCalls", "Monitor", "Run", "describe", "load_model", "select_properties")
 
 # `wrong` collects the properties that have been violated so far.
 _REPLAY = """
@@ -58,7 +53,7 @@ for number, event in enumerate(schedule, 1):
 {stuck}for process, state in run.states.items():
     print("process", process, format_record(encode(state)))
 """
-_REPLAY_IMPORT = "from precede.checker.core.trace.values import encode, format_record"
+_REPLAY_IMPORTS = ("encode", "format_record")
 
 _TEST = '''MAX_FURTHER_STEPS = 1000
 
@@ -92,7 +87,7 @@ def test_property():
 if __name__ == "__main__":
     test_property()
 '''
-_TEST_IMPORT = "from precede.checker.core.semantics.system import ImpossibleStep"
+_TEST_IMPORTS = ("ImpossibleStep",)
 
 
 def to_python(trace: Trace, model: str | None = None, property: str | None = None) -> str:
@@ -112,15 +107,16 @@ def to_python(trace: Trace, model: str | None = None, property: str | None = Non
     about_violation = ""
     if violation := trace.violation:
         about_violation = f". {_docstring_safe(violation.property)}: {_docstring_safe(violation.explanation)}"
-    # The script imports these classes, and an import needs a name even if the run has no step.
-    event_classes = {type(event).__name__ for event in trace.schedule} or {"SendEvent"}
     tested = _find_user_property(trace, model, property)
+    imports = {*_IMPORTS, *(_TEST_IMPORTS if tested else _REPLAY_IMPORTS)}
+    imports |= {type(event).__name__ for event in trace.schedule}
+    if trace.scenario:
+        imports.add("parse_scenario")
     text = _TEMPLATE.format(
         title=_docstring_safe(trace.title or trace.model),
         steps=f"{len(trace.steps)} steps, found by {_docstring_safe(trace.source)}",
         violation=about_violation,
-        events=", ".join(sorted(event_classes)),
-        imports=_TEST_IMPORT if tested else _REPLAY_IMPORT,
+        imports="\n".join(f"    {name}," for name in sorted(imports)),
         more=_scenario_source(trace),
         bounds=_bounds_source(trace.bounds),
         model=model or trace.model,
@@ -187,8 +183,7 @@ def _scenario_source(trace: Trace) -> str:
     if trace.scenario is None:
         return ""
     name, text = trace.scenario
-    parsed = f"parse_scenario({text!r}, {printable(name)!r})"
-    return f"from precede.checker.core.scenario import parse_scenario\n\nscenario = {parsed}"
+    return f"\nscenario = parse_scenario({text!r}, {printable(name)!r})"
 
 
 def _bounds_source(bounds: Bounds) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import io
+import re
 from dataclasses import replace
 
 import pytest
@@ -35,6 +36,7 @@ def run_program(program):
 def test_the_program_takes_the_same_steps(kind):
     trace = sample_trace(kind)
     names, printed = run_program(to_python(trace))
+    assert re.findall(r"^(?:from|import) (\S+)", to_python(trace), re.MULTILINE) == ["precede.scripting"]
     assert tuple(names["schedule"]) == trace.schedule and names["bounds"] == trace.bounds
     assert [line.split(" | ")[0] for line in printed.splitlines()[: len(trace.steps)]] == [
         f"{i} {step.label}" for i, step in enumerate(trace.steps, 1)
