@@ -38,7 +38,8 @@ PEERS = {1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003"}
 def test_stored_records_and_frames_in_flight_deliver_every_message_once(release, model, monkeypatch):
     monkeypatch.chdir(RELEASED / release)
     sample, group = CORES[release][model], Group(model, durable=True)
-    group.frames = [(sender, receiver, bytes.fromhex(frame)) for sender, receiver, frame in sample["frames"]]
+    if release == WITH_NODES[-1]:  # only the frames of the last release are still taken
+        group.frames = [(sender, receiver, bytes.fromhex(frame)) for sender, receiver, frame in sample["frames"]]
     for process in group.members:
         group.disks[process] = {key: bytes.fromhex(text) for key, text in sample["records"][str(process)].items()}
         group.start(process)
@@ -78,9 +79,8 @@ def test_stored_nodes_deliver_the_question_before_the_answer(release, tmp_path):
 
 
 @pytest.mark.parametrize("file", ["runtime-2/cores.json", "0.9-adc1aefa/changing-cores.json"])
-def test_records_and_envelopes_of_version_2_finish_a_change_of_the_members(file):
+def test_records_of_version_2_finish_a_change_of_the_members(file):
     sample, group = json.loads((RELEASED / file).read_text()), Group("ks", durable=True)
-    group.frames = [(sender, receiver, bytes.fromhex(frame)) for sender, receiver, frame in sample["frames"]]
     for process in (2, 3):
         group.disks[process] = {key: bytes.fromhex(text) for key, text in sample["records"][str(process)].items()}
         group.start(process)

@@ -1,13 +1,13 @@
 """Loads the model that a node runs, and says what all nodes of a group must have in common, whoever its members are.
 
 That `Identity` is the algorithm and the group's name. Nodes compare it as a text, their *description*. For a user's
-model it has a digest of the code, which earlier releases computed in another way, so several texts can mean the same.
+model it has a digest of the code.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Container
+from collections.abc import Container
 from dataclasses import fields
 from difflib import get_close_matches
 from functools import cached_property, lru_cache
@@ -25,8 +25,8 @@ from precede.models.wrapped import WRAPPERS, wrapped
 from .code_walk import describe_plain_value
 from .errors import SetupError
 from .model_code import ModelCode
-from .roster import Roster
-from .value_text import MAX_ORDERS, are_equal, list_dict_orders, normalise_repr
+from .roster import MAX_PROCESSES, Roster
+from .value_text import Arrange, are_equal, normalise_repr
 
 AnyModel = str | type[Model] | Model
 """A built-in name such as "ks", "path/to/file.py:Class", a subclass of Model, or an instance of one."""
@@ -131,6 +131,11 @@ def describe_algorithm(model: Model, code: ModelCode) -> str:
     return f"{text} version {version}" if isinstance(version, int | str) else f"{text} with code {code.digest()}"
 
 
+def read_algorithm(description: str) -> str:
+    """Return the part of a description that names the algorithm."""
+    return _MEMBERS.split(description)[0]
+
+
 def advise_on_code(own: str, other: str) -> str:
     """Return a sentence to append to a refusal if two descriptions have different digests of code; else ""."""
     if _DIGEST.findall(own) == _DIGEST.findall(other):
@@ -148,18 +153,18 @@ def explain_missing_source(model: Model) -> str | None:
     return "the model has no source file, so its code is not compared with that of its peers or its stored state"
 
 
-def _describe_value(value: Any, normalise: Callable[[str], str] = normalise_repr) -> str:
-    """Like `repr`, but without fields that have their default. `normalise` makes it the same in every process."""
+def _describe_value(value: Any, arrange: Arrange = sorted) -> str:
+    """Like `repr`, but without fields that have their default. `arrange` orders the entries of dicts."""
     if isinstance(value, Model):
         changed = [field.name for field in fields(value) if getattr(value, field.name) != field.default]
         names = changed + _list_other_settings(value)
-        settings = ", ".join(f"{name}={_describe_value(getattr(value, name), normalise)}" for name in names)
+        settings = ", ".join(f"{name}={_describe_value(getattr(value, name), arrange)}" for name in names)
         return f"{type(value).__name__}({settings})"
     if isinstance(value, frozenset):
-        return "{" + ", ".join(sorted(_describe_value(item, normalise) for item in value)) + "}"
+        return "{" + ", ".join(sorted(_describe_value(item, arrange) for item in value)) + "}"
     if isinstance(value, tuple):
-        return "(" + ", ".join(_describe_value(item, normalise) for item in value) + ")"
-    return type(value).__qualname__ if " at 0x" in repr(value) else normalise(repr(value))
+        return "(" + ", ".join(_describe_value(item, arrange) for item in value) + ")"
+    return type(value).__qualname__ if " at 0x" in repr(value) else normalise_repr(repr(value), arrange)
 
 
 def _list_other_settings(model: Model) -> list[str]:
@@ -176,103 +181,53 @@ def _list_other_settings(model: Model) -> list[str]:
 
 
 class Identity:
-    """The identity of a group that runs `model`. `name` is None for a group without one. Raises SetupError."""
+    """The identity of a group that runs `model`. `name` is None for a group without one. Raises SetupError.
+
+    A node writes only one name of its algorithm. A peer of release 0.15 accepts that, but may itself write an *alias*:
+    it leaves dicts unsorted, and keeps the name with which its group has begun under a still earlier release.
+    """
 
     def __init__(self, model: Model, code: ModelCode, self_addressed: bool, name: str | None) -> None:
         if name is not None and not (isinstance(name, str) and name.isprintable() and 0 < len(name) <= MAX_NAME_LENGTH):
             raise SetupError(f"group={name!r:.60}: give a name of 1 to {MAX_NAME_LENGTH} printable characters")
-        self.name, self._code = name, code
-        self._model_texts = _describe_value(model), _describe_value(model, normalise=str)
-        self.algorithm = describe_algorithm(model, code)
-        self.announced = self.algorithm
-        """The algorithm as this node names it to its peers. A node whose store has the format of version 1 sets it to
-        the older digest of the model's code in that store, since its peers may not have been upgraded yet."""
+        self.code, self.algorithm = code, describe_algorithm(model, code)
         self._settings = ", with self-addressed messages" if self_addressed else ""
         if name is not None:
             self._settings += f', in the group "{name}"'
-        self.wording = self.algorithm
-        """The algorithm as this group names it. Up to 0.12 that text depended on `python -O` and the hash seed, and a
-        peer of such a release accepts no other. So a node takes over the first such text from its store or a peer."""
-        self._reordered: set[str] = set()  # the texts of peers whose dicts have another order
+        self.checksum = self._hash(self.algorithm)
+        """The number by which envelopes name the group."""
+        self.stored_aliases: list[str] = []
+        """The aliases that the node's store had when it was migrated."""
+        unsorted = _describe_value(model, arrange=list) + self.algorithm.removeprefix(_describe_value(model))
+        self._aliases = {unsorted}
 
-    def adopt_stored_wording(self, description: str) -> None:
-        """Like `adopt_wording`, and also keep the order of the dicts, since a peer up to 0.13 expects that."""
-        self.adopt_wording(description)
-        if (text := _MEMBERS.split(description)[0]) in self._reordered:
-            self.wording = text
+    def describe(self, roster: Roster) -> str:
+        """Return the text that the nodes of an epoch compare, such as "KS() for 3 processes"."""
+        return self.algorithm + self.describe_group(roster)
 
-    def adopt_wording(self, description: str) -> None:
-        """Take the `wording` from a description, if that names this algorithm as 0.12 may have done."""
-        text = _MEMBERS.split(description)[0]
-        if self.wording == self.algorithm and text != self.algorithm and self._is_wording(text):
-            self.wording = text
-            if self._is_wording(self.announced):  # and not a still older digest
-                self.announced = text
-        elif text != self.algorithm and len(self._reordered) < MAX_ORDERS and self._is_reordering(text):
-            self._reordered.add(text)
+    def describe_group(self, roster: Roster) -> str:
+        """Return the part of a description that follows the algorithm."""
+        if roster.epoch > 1:
+            return f" for the processes {roster} of epoch {roster.epoch}{self._settings}"
+        return f" for {len(roster.members)} processes{self._settings}"
 
-    def _is_reordering(self, text: str) -> bool:
-        return any(
-            are_equal(text, own) for own in (self.algorithm, self._optimised_algorithm)
-        ) and not self._is_wording(text)
+    def learn_alias(self, description: str) -> None:
+        """Note the name in a peer's description, if it means the same. Frames have only a checksum of it."""
+        name = read_algorithm(description)
+        is_same = any(are_equal(name, own) for own in (self.algorithm, *self.stored_aliases))
+        if is_same and len(self._aliases) < MAX_PROCESSES:
+            self._aliases.add(name)
 
-    def _is_wording(self, text: str) -> bool:
-        try:
-            return normalise_repr(text) in map(normalise_repr, (self.algorithm, self._optimised_algorithm))
-        except RecursionError:  # a peer's text may have any number of brackets
-            return False
-
-    def compute_checksum(self) -> int:
-        """Return the number by which envelopes name the group."""
-        return self._hash(self.wording)
+    def list_descriptions(self, roster: Roster) -> list[str]:
+        """Return the descriptions that peers may have."""
+        return [name + self.describe_group(roster) for name in self._list_names()]
 
     def accepts_checksum(self, checksum: int) -> bool:
-        """Return whether an envelope is of the same group, whichever release has written it."""
-        return checksum == self.compute_checksum() or checksum in map(self._hash, self._list_algorithms())
+        """Return whether an envelope is of the same group."""
+        return checksum == self.checksum or checksum in map(self._hash, self._list_names())
+
+    def _list_names(self) -> list[str]:
+        return [self.algorithm, *self.stored_aliases, *self._aliases]
 
     def _hash(self, algorithm: str) -> int:
         return crc32((algorithm + self._settings).encode())
-
-    def _list_algorithms(self) -> list[str]:
-        own = [self.algorithm, self.announced, self.wording]
-        return [*self._released_algorithms, *own, *self._reordered, *self._dict_orders]
-
-    @cached_property
-    def _dict_orders(self) -> list[str]:
-        """The texts of equal models. A frame has only a checksum of its sender's, and needs no handshake."""
-        return list_dict_orders(self.algorithm)
-
-    def describe(self, roster: Roster, algorithm: str | None = None) -> str:
-        """Return the text that the nodes of an epoch compare, such as "KS() for 3 processes"."""
-        if roster.epoch > 1:
-            algorithm = algorithm or self.wording
-            return f"{algorithm} for the processes {roster} of epoch {roster.epoch}{self._settings}"
-        return f"{algorithm or self.announced} for {len(roster.members)} processes{self._settings}"
-
-    def list_descriptions(self, roster: Roster) -> dict[str, str]:
-        """Return all texts that mean the same as `describe`, each with its name of the algorithm."""
-        return {self.describe(roster, algorithm): algorithm for algorithm in self._list_algorithms()}
-
-    def find_algorithm(self, roster: Roster, stored: str) -> str | None:
-        """Return the name of the algorithm in a stored description; None unless that means the same as `describe`."""
-        if stored == self.describe(roster, self.algorithm):
-            return self.algorithm
-        for description, algorithm in self.list_descriptions(roster).items():
-            if are_equal(description, stored):
-                return stored.removesuffix(description.removeprefix(algorithm))
-        return None
-
-    @cached_property
-    def _optimised_algorithm(self) -> str:
-        """The text that 0.12 had for `algorithm` under `python -O`."""
-        start = f"{self._model_texts[0]} with code "
-        return start + self._code.optimised_digest() if self.algorithm.startswith(start) else self.algorithm
-
-    @cached_property
-    def _released_algorithms(self) -> list[str]:
-        """The texts that earlier releases had for `algorithm`: with other digests, and with unsorted sets."""
-        model, unsorted = self._model_texts
-        endings = [text.removeprefix(model) for text in (self.algorithm, self._optimised_algorithm)]
-        if endings[0].startswith(" with code "):
-            endings += [f" with code {digest}" for digest in self._code.released_digests()]
-        return [text + ending for text in (model, unsorted) for ending in endings]

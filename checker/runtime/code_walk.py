@@ -8,7 +8,7 @@ For a model `Mine` whose `send` calls the global function `merge`, which reads `
 `classes`, `merge` among its `constants`, both among its `definitions`, and "LIMIT=3" among its `scalars`.
 
 There are three main walks. `CodeWalk` gives the names by which the codec writes classes and functions. `UserWalk` gives
-the digest of the code. `PortableWalk` is the part of that which the digests of earlier releases need too.
+the digest of the code. `PortableWalk` is the part of that which the old names of lambdas need too.
 
 Stores and frames contain names and digests that come from these walks. What a walk finds, and in which order, is
 therefore part of their format.
@@ -213,17 +213,11 @@ class PortableWalk(CodeWalk):
 
     def _visit_methods(self, cls: type, members: list[Any]) -> None:
         annotators = {id(vars(cls).get(name)) for name in ANNOTATION_FUNCTIONS}
-        written = [member for member in members if id(member) not in annotators and not is_dataclass_method(member)]
+        written = [member for member in members if id(member) not in annotators and not _is_dataclass_method(member)]
         super()._visit_methods(cls, written)
         for field in self._list_fields(cls):
             self._visit_definitions_in(field.default)
             self._visit_definitions_in(field.default_factory)
-
-    def _visit_plain_defaults(self, cls: type) -> None:
-        """Record the defaults of a dataclass. With `slots=True`, they are not among its attributes."""
-        for field in self._list_fields(cls):
-            if describe_plain_value(field.default) is not None:
-                self._visit(f"{cls.__qualname__}.{field.name}", field.default)
 
     def _list_fields(self, cls: type) -> list[Field[Any]]:
         """Return the fields that a dataclass adds to those of its bases."""
@@ -267,7 +261,9 @@ class UserWalk(PortableWalk):
 
     def _visit_methods(self, cls: type, members: list[Any]) -> None:
         super()._visit_methods(cls, members)
-        self._visit_plain_defaults(cls)
+        for field in self._list_fields(cls):  # with `slots=True`, a dataclass lacks its defaults as attributes
+            if describe_plain_value(field.default) is not None:
+                self._visit(f"{cls.__qualname__}.{field.name}", field.default)
 
     def _is_own_object(self, value: Any) -> bool:
         return super()._is_own(type(value).__module__)  # a built-in wrapper may hold the user's model
@@ -287,7 +283,7 @@ class EagerWalk(UserWalk):
         return super()._list_globals(function, codes) - self._sources.list_lazy_imports(function)
 
 
-def is_dataclass_method(member: Any) -> bool:
+def _is_dataclass_method(member: Any) -> bool:
     """Return whether `dataclass` has generated this member of a class."""
     if not isinstance(member, FunctionType):
         return False

@@ -30,7 +30,6 @@ from .events import Delivery, NewEpoch, Sent, Undeliverable, Waiting
 from .frames import MAX_PAYLOAD_BYTES
 from .inbox import Inbox
 from .journal import Changes, Journal, RecordList
-from .link import Link
 from .node_record import adopt_record, pack_node_record, report_damage, unpack_node_record
 from .roster import MAX_PROCESSES, Change, Roster, require_epoch, require_members, require_numbers
 from .step_records import StepRecord, describe_start
@@ -215,17 +214,9 @@ class Core:
         return self._epoch.membership.description
 
     def accepts(self, description: str) -> bool:
-        """Return whether the `description` of a peer means the same, although an earlier release may have worded it.
-
-        Release 0.12 accepts only its own wording, so this node's `description` may change to that.
-        """
-        self._epoch.membership.adopt_wording(description)
-        return description == self.description or description in self._identity.list_descriptions(self._epoch.roster)
-
-    @property
-    def _links(self) -> dict[int, Link]:
-        """The links by rank. Keep the name: programs that earlier releases of `precede node runtime` wrote use it."""
-        return self._epoch.links
+        """Return whether the `description` of a peer means the same. If so, `receive` takes that peer's frames."""
+        self._identity.learn_alias(description)
+        return description in self._identity.list_descriptions(self._epoch.roster)
 
     # Inputs
 
@@ -403,13 +394,8 @@ class Core:
         """How many delivered messages of other members are kept, since a third member may lack them."""
         return self._epoch.retention.count
 
-    @property
-    def old_peers(self) -> list[int]:
-        """The peers that run precede 0.9 or earlier, as far as their frames have shown."""
-        return self._epoch.old_peers
-
     def explain_no_handover(self) -> str | None:
-        """Return why the survivors might differ if a member died now, such as a peer of an earlier release; or None."""
+        """Return why the survivors might differ if a member died now; None if no reason is known."""
         return self._epoch.explain_no_handover() or explain_end_of_total_order(self.model)
 
     @property
@@ -458,8 +444,7 @@ class Core:
         self._epoch.settle()
 
     def _describe_start(self) -> StepRecord:
-        roster, identity = self._epoch.roster, self._identity
-        return describe_start(roster.ranks[self.me], self.processes, identity.describe(roster, identity.algorithm))
+        return describe_start(self._epoch.roster.ranks[self.me], self.processes, self.description)
 
     def take_step_records(self) -> list[StepRecord]:
         """Return the records of the model's steps since the last call, for `precede audit --model`."""
@@ -499,7 +484,7 @@ class Core:
 
     def unacknowledged(self) -> dict[int, int]:
         """Return, for each peer that has not acknowledged everything, the number of such packets."""
-        return {link.peer: link.unacknowledged for link in self._links.values() if link.unacknowledged}
+        return {link.peer: link.unacknowledged for link in self._epoch.links.values() if link.unacknowledged}
 
     def read_backlog(self, peer: int) -> int:
         """Return how many packets are on their way to a peer, for a status report; see `Link.backlog`."""

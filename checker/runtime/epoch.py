@@ -16,7 +16,6 @@ An epoch connects these parts, which know each member by its member rank:
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Mapping
-from dataclasses import replace
 from typing import Any, NamedTuple
 
 from precede.models import Model
@@ -213,41 +212,27 @@ class Epoch:
         self.scheduler.is_frozen = True
         for rank, link in self.links.items():
             for data in self._copies.take(rank):
-                content = self._packets.read_content(unpack(data))
-                link.enqueue(encode_handover(content if link.takes_reports else replace(content, stamp=b"")))
+                link.enqueue(encode_handover(self._packets.read_content(unpack(data))))
 
     def hand_over(self, change: Change) -> None:
         """Pass on the messages of those who leave to each survivor that may lack them."""
-        if not self._has_old_survivor(change):
-            leavers = [rank for rank, link in self.links.items() if not change.keeps(link.peer)]
-            undelivered = [content for content, _ in self.list_undelivered()]
-            for rank, link in self.links.items():
-                if rank not in leavers:
-                    for packet in self._handover.build_packets(rank, leavers, undelivered, self.scheduler.sends):
-                        link.enqueue(packet)
+        leavers = [rank for rank, link in self.links.items() if not change.keeps(link.peer)]
+        undelivered = [content for content, _ in self.list_undelivered()]
+        for rank, link in self.links.items():
+            if rank not in leavers:
+                for packet in self._handover.build_packets(rank, leavers, undelivered, self.scheduler.sends):
+                    link.enqueue(packet)
 
-    def finish(self, change: Change) -> None:
+    def finish(self) -> None:
         """Deliver what can be delivered without the model, and put the rest into `undeliverable`."""
-        self.undeliverable = [content for content, _ in self.list_undelivered()]
-        if not self._has_old_survivor(change):
-            deliverable, self.undeliverable = self._handover.divide(self.undeliverable)
-            self.scheduler.deliver_handed(deliverable)
-        self.undeliverable = self._handover.sort_causally(self.undeliverable)
-
-    def _has_old_survivor(self, change: Change) -> bool:
-        return any(map(change.keeps, self.old_peers))
-
-    @property
-    def old_peers(self) -> list[int]:
-        """The peers whose last frame was of a release up to 0.9."""
-        return [link.peer for link in self.links.values() if link.takes_reports is False]
+        deliverable, rest = self._handover.divide([content for content, _ in self.list_undelivered()])
+        self.scheduler.deliver_handed(deliverable)
+        self.undeliverable = self._handover.sort_causally(rest)
 
     def explain_no_handover(self) -> str | None:
         """Return why the survivors might differ if a member died now; None if no reason is known."""
         if len(self.links) < 2:
             return None
-        if self.old_peers:
-            return f"process {join_numbers(self.old_peers)} runs precede 0.9 or earlier, which hands no messages over"
         if self._clock.is_partial or not all(map(self._handover.knows_arrivals, self.links)):
             return "the group has been upgraded, and this node does not know yet that all members have met since"
         if senders := join_numbers(map(self.roster.find_member, self.retention.list_overflowed())):
@@ -274,7 +259,7 @@ class Epoch:
 
     def _publish_baseline(self) -> int:
         baselines = self._clock.baselines
-        if baselines[self._rank] == UNKNOWN and all(link.takes_reports for link in self.links.values()):
+        if baselines[self._rank] == UNKNOWN:
             baselines[self._rank] = self.scheduler.sends
         return baselines[self._rank]
 
@@ -369,7 +354,6 @@ class Epoch:
         self.retention.write_records(journal)
         return {
             "clock": self._clock.read_record(),
-            "takes_reports": [link.takes_reports for link in self.links.values()],
             "dropped": list(self.retention.dropped.items()),
             "instances": self.membership.instances,
             "counters": (scheduler.sends, scheduler.events, scheduler.clock, scheduler.own_packets, self._inbox.count),
@@ -393,8 +377,6 @@ class Epoch:
         if "clock" in record:
             self._clock.restore(record["clock"])
             self.retention.dropped = dict(record["dropped"])
-            for link, takes_reports in zip(self.links.values(), record["takes_reports"], strict=True):
-                link.takes_reports = takes_reports
         elif scheduler.events:
             self._clock.upgrade(scheduler.sends, self._contents.last_delivered)
         self.retention.restore(stored, self._packets.read_content)

@@ -4,11 +4,9 @@ A frame is one byte with `WIRE_VERSION`, four bytes with the CRC-32 of the rest,
 of `Frame`. Every frame stands alone, so a transport may lose, repeat and reorder frames.
 
 Version 2 is such a frame inside an `Envelope`, which says to which epoch it belongs. Envelopes appear with the first
-request to change the members. Until then a node writes version 1, so that a group can be upgraded one member at a time.
-The envelope has the members' numbers, and the frame inside it their member ranks.
+request to change the members. The envelope has the members' numbers, and the frame inside it their member ranks.
 
-Releases up to 0.9 refuse a frame with the field `report`, so it goes only to a peer that has shown that it takes one. A
-node shows that by the long form of the array's header, which means the same to those releases.
+An array without the last field, `report`, has the long form of the header. Releases up to 0.9 wrote the short one.
 """
 
 from __future__ import annotations
@@ -19,7 +17,7 @@ from zlib import crc32
 import msgpack
 
 from .codec import require_shallow, unpack
-from .errors import FrameError, PeerRefused
+from .errors import OLD_RELEASE, FrameError, PeerRefused
 from .roster import MAX_NUMBER, Change
 
 WIRE_VERSION, ENVELOPE_VERSION = 1, 2
@@ -73,8 +71,8 @@ class Frame(NamedTuple):
     """The number of the first of `packets`. Without packets: 1 more than the number of the last message of `to` that
     the sender has delivered, if the model is not direct, or else 1."""
     packets: tuple[bytes, ...]
-    report: Report | tuple[()] | None = ()
-    """Empty if the receiver may not take one. None in a frame from a release up to 0.9."""
+    report: Report | tuple[()] = ()
+    """Empty while the sender has none."""
 
 
 Header = tuple[int, int, int, bytes]
@@ -85,7 +83,7 @@ _FIELD_TYPES = (int, int, int, bytes, int, int, bool, bool, int, int, tuple)
 def encode_frame(frame: Frame) -> bytes:
     """Return the bytes of a frame."""
     body = msgpack.packb(frame if frame.report else frame[:-1], buf_size=4096)
-    return _add_header(WIRE_VERSION, _LONG_ARRAY + body[1:] if frame.report == () else body)
+    return _add_header(WIRE_VERSION, body if frame.report else _LONG_ARRAY + body[1:])
 
 
 def _add_header(version: int, body: bytes) -> bytes:
@@ -109,14 +107,14 @@ def _unpack_checked(version: int, data: bytes) -> Any:
 def decode_frame(data: bytes) -> Frame:
     """Return the frame in `data`; its packets stay encoded. Raises FrameError."""
     fields = _unpack_checked(WIRE_VERSION, data)
-    report: Report | tuple[()] | None
+    report: Report | tuple[()] = ()
     if type(fields) is tuple and len(fields) == len(Frame._fields):
         _require_types(fields[-1], (int, int, tuple, tuple))
         fields, report = fields[:-1], Report(*fields[-1])
         _require({int}.issuperset(map(type, report.stable + report.last)))
-    else:
-        report = () if data.startswith(_LONG_ARRAY, _HEADER_BYTES) else None
     _require_types(fields, _FIELD_TYPES)
+    if not report and not data.startswith(_LONG_ARRAY, _HEADER_BYTES):
+        raise PeerRefused(f"a peer {OLD_RELEASE}")
     frame = Frame._make((*fields, report))
     counters = frame.received, frame.released, frame.acknowledged, frame.first - 1
     _require(min(counters) >= 0 and {bytes}.issuperset(map(type, frame.packets)))

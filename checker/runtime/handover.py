@@ -8,10 +8,9 @@ A message is delivered only if none for this process can be missing from its pas
 sender sent nothing for this process after its message `last`, up to `number`. For each sender, the skips and the stamps
 of the messages at hand must join up without a gap.
 
-`PARTIAL`, the stamp baselines and `is_upgraded` serve one purpose: a running group can be upgraded from 0.9 one node at
-a time, without a new epoch. Releases up to 0.9 stamped no messages and did not record what had arrived. Without these
-three, a hand-over in the epoch of the upgrade could deliver a message twice, or before a cause from the time of 0.9.
-`stamps.py` defines them. In an epoch that all members began with 0.10 or later, they have no effect.
+`PARTIAL`, the stamp baselines and `is_upgraded` let a group go on from the stores of 0.9 or earlier, without a new
+epoch. Those releases stamped no messages and did not record what had arrived. Without these three, a hand-over in the
+epoch of the upgrade could deliver a message twice, or before a cause from that time. `stamps.py` defines them.
 """
 
 from __future__ import annotations

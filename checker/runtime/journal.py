@@ -29,7 +29,7 @@ import msgpack
 
 from .codec import unpack
 
-STORED_VERSION = 3
+STORED_VERSION = 4
 EPOCH_KINDS = ("out:", "held:", "content:", "copy:", "kept:", "stable:", "handed:")
 """The records that end with their epoch."""
 _NUMBERED_KINDS = (*EPOCH_KINDS, "delivery:", "outbox:", "undeliverable:")

@@ -98,8 +98,6 @@ class Link:
         """What each frame repeats for a later hand-over; the owner keeps it up to date."""
         self.peer_delivered = self._peer_delivered_at_frame = 0
         """The highest number of this node's messages that the peer has delivered, now and when it last got a frame."""
-        self.takes_reports: bool | None = None
-        """False if the peer runs a release up to 0.9; None until a frame of it has come."""
         self._reported = (0, 0, False)
         """The status that the peer was last told: (received, released, is busy)."""
         self.owes_status = False
@@ -180,7 +178,6 @@ class Link:
             )
         self._may_transmit, self._is_silent = True, False
         self.is_peer_busy = frame.is_busy
-        self.takes_reports = frame.report is not None
         if frame.report:
             self.peer_delivered = max(self.peer_delivered, frame.report.delivered)
         self._peer_released = max(self._peer_released, min(frame.released, self._sent_weight))
@@ -279,14 +276,14 @@ class Link:
         _, released, is_busy = self._reported
         return Frame(
             *header, self.stored_received, released, is_busy, wants_status=False, acknowledged=self._acknowledged,
-            first=1, packets=(), report=self.report if self.takes_reports else (),
+            first=1, packets=(), report=self.report,
         )  # fmt: skip
 
     def _build_frame(self, header: Header, is_busy: bool, first: int, packets: tuple[bytes, ...] = ()) -> Frame:
         wants_status = self._wants_status and not packets  # packets are acknowledged anyway
         return Frame(
             *header, self.received, self._released, is_busy, wants_status, self._acknowledged, first, packets,
-            report=self.report if self.takes_reports else (),
+            report=self.report,
         )  # fmt: skip
 
     def _take_batch(self) -> tuple[bytes, ...]:

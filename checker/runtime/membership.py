@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Iterable
-from functools import cached_property
 from zlib import crc32
 
 from .algorithms import Identity
@@ -32,7 +31,6 @@ class Membership:
         self._rank, self._processes = roster.ranks[me], len(roster.members)
         self.description = identity.describe(roster)
         self._configuration = crc32(self.description.encode())
-        self._met_configurations: set[int] = set()
         own = (instance or 1 + secrets.randbelow(256**INSTANCE_BYTES - 1)).to_bytes(INSTANCE_BYTES)
         self.instances = _UNKNOWN * (self._rank - 1) + own + _UNKNOWN * (self._processes - self._rank)
         """The instance numbers of all members in a row, by rank; zeros for one that is not known yet."""
@@ -64,25 +62,13 @@ class Membership:
         """Return the header of a frame to the peer of this rank."""
         return self._configuration, self._rank, rank, self.instances
 
-    def adopt_wording(self, description: str) -> None:
-        """Name the algorithm as a peer's description does, if a peer of release 0.12 may need that."""
-        self._identity.adopt_wording(description)
-        if description != self.description and description not in self._equal_configurations.values():
-            del self._equal_configurations  # the identity may have learnt this one
-        self.description = self._identity.describe(self._roster)
-        self._configuration = crc32(self.description.encode())
-
-    @cached_property
-    def _equal_configurations(self) -> dict[int, str]:
-        return {crc32(text.encode()): text for text in self._identity.list_descriptions(self._roster)}
-
     def refuse_stranger(self, sender: int) -> PeerRefused:
         """Return the error for a frame of another group."""
         return PeerRefused(f"process {sender} does not run {self.description}, as this node does")
 
     def require_member(self, frame: Frame) -> int:
         """Return the member that has sent a frame. Raises FrameError unless it is from a peer, to this node."""
-        if frame.configuration != self._configuration and frame.configuration not in self._equal_configurations:
+        if frame.configuration != self._configuration and not self._is_alias(frame.configuration):
             raise self.refuse_stranger(frame.sender)
         is_from_peer = 1 <= frame.sender <= self._processes and frame.sender != self._rank
         if not is_from_peer or frame.to != self._rank:
@@ -91,10 +77,10 @@ class Membership:
             raise FrameError("a frame has the wrong fields")
         if frame.report and not len(frame.report.stable) == len(frame.report.last) == self._processes + 1:
             raise FrameError("a frame has the wrong fields")
-        if frame.configuration != self._configuration and frame.configuration not in self._met_configurations:
-            self._met_configurations.add(frame.configuration)
-            self.adopt_wording(self._equal_configurations[frame.configuration])
         return self._roster.find_member(frame.sender)
+
+    def _is_alias(self, configuration: int) -> bool:
+        return any(crc32(text.encode()) == configuration for text in self._identity.list_descriptions(self._roster))
 
     def merge(self, frame: Frame) -> None:
         """Learn the instances in a member's frame. Raises StateLost or PeerRefused if they contradict those known."""

@@ -4,40 +4,25 @@ The codec rebuilds values of the model's classes and no others. The digest ident
 refuses a peer or a store with different code. Neither changes with the version of Python, the version of precede, or
 the layout of the source.
 
-Releases up to 39dc329b hashed the text of `ast.unparse`, built-in code included. That digest and their names for
-lambdas depended on the version of Python. So that their stores and frames stay readable, both are reproduced here:
-exactly for the running version, and by imitation for Python 3.11.
+The names that release 0.7 had for lambdas depended on the version of Python. So that its stored states stay readable,
+they are reproduced here: exactly for the running version, and by imitation for Python 3.11.
 """
 
 from __future__ import annotations
 
-import ast
 import builtins
-import inspect
 import operator
-import textwrap
-from collections.abc import Callable
-from copy import deepcopy
 from functools import cached_property
 from hashlib import sha256
 from itertools import pairwise
-from tokenize import TokenError
 from types import CodeType, FunctionType
-from typing import Any
 
 from precede.models import Model
 from precede.models.attribute_uses import nested_code
-from precede.models.introspection import LAZY_IMPORT, list_instructions
-from precede.models.released import read_released_text
+from precede.models.introspection import list_instructions
 from precede.models.syntax import describe_syntax
-from .code_walk import CodeWalk, EagerWalk, PortableWalk, RecompiledWalk, UserWalk, is_dataclass_method
+from .code_walk import CodeWalk, EagerWalk, PortableWalk, RecompiledWalk, UserWalk
 from .sources import Sources
-
-_GENERATED_REPR = "__create_fn__.<locals>.__repr__"
-"""Under Python 3.11, this text entered the digest for each dataclass with a generated `__repr__`."""
-_QUOTES = ("'", '"', '"""', "'''")
-_EXTENDED_MODULES = {"precede.models.prs": "prs.py"}
-"""The built-in modules that have gained code since 39dc329b, with the names of their released texts."""
 
 
 class ModelCode:
@@ -50,16 +35,16 @@ class ModelCode:
 
     def __init__(self, model: Model) -> None:
         self._model, self._sources = model, Sources()
-        self._walk, self._user_walk = CodeWalk(model, self._sources), UserWalk(model, self._sources)
-        self.classes = self._walk.classes
-        self.constants = self._walk.constants
-        self.inner_functions = self._walk.inner_functions
+        walk, self._user_walk = CodeWalk(model, self._sources), UserWalk(model, self._sources)
+        self.classes = walk.classes
+        self.constants = walk.constants
+        self.inner_functions = walk.inner_functions
         self.portable_inner_functions = self._user_walk.inner_functions
         self.portable_lambdas = {
             f"def {name}": value for name, value in self._user_walk.constants.items() if "<lambda>" in name
         }
         if self.portable_inner_functions or self.portable_lambdas:
-            old = self._python_311_walk
+            old = Python311Walk(model, self._sources)
             old_lambdas = {name: value for name, value in old.constants.items() if "<lambda>" in name}
             self.constants = old_lambdas | self.constants
             self.inner_functions = old.inner_functions | self.inner_functions
@@ -70,18 +55,16 @@ class ModelCode:
         functions = (value for value in self._user_walk.constants.values() if isinstance(value, FunctionType))
         return any(_compares_identities(function) for function in functions)
 
-    @cached_property
-    def _python_311_walk(self) -> Python311Walk:
-        return Python311Walk(self._model, self._sources)
-
     def digest(self) -> str:
         """Return a hash of the user's source and immutable global values. Comments, docstrings and layout do not count.
         Built-in code, and code whose source Python does not have, count by their names."""
         return self._hash_walk(self._user_walk if __debug__ else RecompiledWalk(self._model, self._sources))
 
-    def optimised_digest(self) -> str:
-        """Return the digest of releases up to 0.12 under `python -O`. It lacks the names that only assertions use."""
-        return self._hash_walk(RecompiledWalk(self._model, self._sources) if __debug__ else self._user_walk)
+    def list_former_digests(self) -> list[str]:
+        """Return the other digests that stores may have. Up to 0.12, that under `python -O` lacked the names which only
+        assertions use. Up to 0.13, it lacked the lazy imports which the process had not used yet."""
+        optimised = RecompiledWalk(self._model, self._sources) if __debug__ else self._user_walk
+        return [self._hash_walk(optimised), self._hash_walk(EagerWalk(self._model, self._sources))]
 
     @property
     def has_source(self) -> bool:
@@ -96,28 +79,9 @@ class ModelCode:
         lines = {text.encode("ascii", "backslashreplace") for text in (*texts, *walk.scalars, *walk.built_ins)}
         return sha256(b"\n".join(sorted(lines))).hexdigest()[:12]
 
-    def released_digests(self) -> set[str]:
-        """Return the digests that earlier releases gave this model, which their stores and frames carry: the one under
-        this version of Python, and as far as it can be reproduced the one under Python 3.11."""
-        imitation = self._python_311_walk
-        classes = {each for each in imitation.definitions if isinstance(each, type)}
-        generated = [_GENERATED_REPR for cls in classes if is_dataclass_method(vars(cls).get("__repr__"))]
-        own = _compute_released_digest(self._walk, ast.unparse, [])
-        digests = {own, _compute_released_digest(imitation, _unparse_as_python_311, generated)}
-        if LAZY_IMPORT:
-            digests |= {self._hash_walk(EagerWalk(self._model, self._sources))} - {self.digest()}
-        return digests
-
 
 class Python311Walk(PortableWalk):
-    """A walk that imitates `CodeWalk` under Python 3.11."""
-
-    def _visit_methods(self, cls: type, members: list[Any]) -> None:
-        super()._visit_methods(cls, members)
-        if "__slots__" in vars(cls) and is_dataclass_method(vars(cls).get("__setattr__")):
-            # `slots=True` copies the class, and this method of a frozen one led to the original.
-            self.definitions.append(cls)
-            self._visit_plain_defaults(cls)
+    """A walk that names functions as `CodeWalk` does under Python 3.11."""
 
     def _name_function(self, function: FunctionType) -> str:
         if function.__name__ != "<lambda>":
@@ -142,63 +106,3 @@ def _compares_identities(function: FunctionType) -> bool:
         if not {"is_", "is_not"}.isdisjoint(code.co_names):
             return True
     return False
-
-
-def _compute_released_digest(walk: CodeWalk, unparse: Callable[[ast.AST], str], generated: list[str]) -> str:
-    sources = [_normalise_source(definition, unparse) for definition in walk.definitions]
-    definitions = [text for text in sources if text is not None]
-    tables = set(map(unparse, walk.list_table_statements()))
-    texts = sorted(definitions + generated) + sorted(set(walk.scalars)) + sorted(tables)
-    return sha256(ascii(texts).encode()).hexdigest()[:12]
-
-
-def _normalise_source(definition: Any, unparse: Callable[[ast.AST], str]) -> str | None:
-    """Return the source of a class or function without comments and docstrings; only its name if there is none.
-
-    Return None for built-in code that the earlier releases did not have.
-    """
-    tree: ast.AST | None
-    if file_name := _EXTENDED_MODULES.get(definition.__module__):
-        statements = ast.parse(read_released_text(file_name) or b"").body
-        tree = next((each for each in statements if getattr(each, "name", None) == definition.__name__), None)
-    else:
-        try:
-            tree = ast.parse(textwrap.dedent(inspect.getsource(definition)))
-        except (OSError, TypeError, SyntaxError, TokenError):
-            return str(definition.__qualname__)
-    return None if tree is None else unparse(_DocstringRemover().visit(tree))
-
-
-class _DocstringRemover(ast.NodeTransformer):
-    def visit_Expr(self, node: ast.Expr) -> ast.Expr | None:
-        return None if isinstance(node.value, ast.Constant) else node
-
-
-def _unparse_as_python_311(tree: ast.AST) -> str:
-    """Like `ast.unparse`, but an f-string gets quotes that do not occur inside it."""
-    return ast.unparse(_FStringWriter().visit(deepcopy(tree)))
-
-
-class _FStringWriter(ast.NodeTransformer):
-    """Replaces each f-string by a name that is spelled like it."""
-
-    def visit_JoinedStr(self, node: ast.JoinedStr) -> ast.Name:
-        parts = list(map(self._write_part, node.values))
-        quotes = [quote for quote in _QUOTES if not any(quote in part for part in parts)] or ["'''"]
-        for part in parts:  # Python prefers a quote with which the part does not end
-            quotes = [q for q in quotes if not part.endswith(q[0])] + [q for q in quotes if part.endswith(q[0])]
-        return ast.Name(f"f{quotes[0]}{''.join(parts)}{quotes[0]}", ast.Load())
-
-    def _write_part(self, node: ast.expr) -> str:
-        if isinstance(node, ast.JoinedStr):
-            return "".join(map(self._write_part, node.values))
-        if not isinstance(node, ast.FormattedValue):
-            text = ast.literal_eval(node).replace("{", "{{").replace("}", "}}")
-            return "".join(repr(character)[1:-1] for character in text)
-        value = ast.unparse(self.visit(node.value))
-        if isinstance(node.value, ast.IfExp | ast.Lambda):
-            value = f"({value})"
-        space = " " if value.startswith("{") else ""
-        conversion = f"!{chr(node.conversion)}" if node.conversion > 0 else ""
-        specification = f":{self._write_part(node.format_spec)}" if node.format_spec else ""
-        return "{" + space + value + conversion + specification + "}"

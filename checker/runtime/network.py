@@ -312,7 +312,6 @@ class Network:
         """Raise ConnectionError if another life has the place of the node that has sent `hello`."""
         peer = self.peers.get(hello.process)
         # The description names the epoch, so a successor may wait beside the member that it is to replace.
-        # `accepts` comes first, since it may change the wording of this node's answer.
         if not self._core.accepts(hello.description) or peer is None:
             return
         if peer.is_taken(connection.life) and peer.retire_if_rival(connection.life):
@@ -417,9 +416,6 @@ class Network:
         peer.add(connection, self._count_received(peer))
         connection.on_data = peer.note_contact
         self._core.resend(peer.number)
-        if peer.number in self._core.old_peers and len(self.peers) > 1:
-            problem = "it runs precede 0.9 or earlier. Until it is upgraded, the survivors may differ if a member dies"
-            self._problems.report_peer(peer, f"process {peer.number}", problem)
         self._on_change()
 
     async def _serve(self, peer: Peer, connection: Connection) -> None:

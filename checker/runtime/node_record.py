@@ -15,20 +15,21 @@ import msgpack
 
 from .algorithms import Identity, advise_on_code
 from .codec import unpack
-from .errors import REVISED_CHANGE_REMEDY, FrameError, StorageError
+from .errors import REVISED_CHANGE_REMEDY, FrameError, StorageError, log
 from .journal import STORED_VERSION
 from .membership import count_known
 from .roster import Roster
-from .value_text import normalise_repr
+from .value_text import are_equal
 
 _FIELDS_OF_VERSION_1 = {"version", "description", "me", "instances", "counters", "links", "marks"}
+_FIRST_VERSION_WITH_ONE_NAME = 4
 _REMEDY = "restore a backup, or let the other members replace this one with change_members"
 
 
 def pack_node_record(identity: Identity, roster: Roster, me: int, fields: dict[str, Any], other_checksum: int) -> bytes:
     """Return the record with these further fields. `other_checksum` is that of all other records."""
-    description = identity.describe(roster, identity.wording)
-    record = {"version": STORED_VERSION, "description": description, "announced": identity.announced, "me": me} | fields
+    names = {"description": identity.describe(roster), "aliases": identity.stored_aliases}
+    record = {"version": STORED_VERSION, "me": me} | names | fields
     return _pack(record | {"checksum": crc32(_pack(record), other_checksum)})
 
 
@@ -47,7 +48,7 @@ def unpack_node_record(stored: Mapping[str, bytes], other_checksum: int) -> dict
 
 
 def adopt_record(record: Mapping[str, Any], identity: Identity, given: Roster, me: int) -> Roster:
-    """Return the roster with which the node goes on, and let `identity` name the algorithm as it has done so far.
+    """Return the roster with which the node goes on, and give `identity` its stored aliases.
 
     The stored members replace the `given` ones if this node has ever asked to change them. Raises StorageError if the
     record is that of another node, group or epoch.
@@ -64,8 +65,9 @@ def adopt_record(record: Mapping[str, Any], identity: Identity, given: Roster, m
         )
     roster = stored if has_changed else Roster(stored.epoch, given.members)
     description = identity.describe(roster)
-    algorithm = identity.find_algorithm(roster, record["description"])
-    if algorithm is None or record["me"] != me:
+    if record["version"] < _FIRST_VERSION_WITH_ONE_NAME and record["me"] == me:
+        record = _migrate_names(record, identity, roster)
+    if record["description"] != description or record["me"] != me:
         cause = (
             f"the stored state is that of process {record['me']} of {record['description']}, but this is process {me} "
             f"of {description}{advise_on_code(description, record['description'])}"
@@ -73,13 +75,36 @@ def adopt_record(record: Mapping[str, Any], identity: Identity, given: Roster, m
         is_joining = stored.epoch > 1 and not has_changed and count_known(record["instances"]) == 1
         is_revised = is_joining and record["me"] == me and stored.members != given.members
         raise StorageError(f"{cause}. {REVISED_CHANGE_REMEDY}" if is_revised else cause)
-    announced = record.get("announced", algorithm)
-    # Earlier releases wrote sets in any order. Only a peer that has accepted that text expects it.
-    knows_a_peer = count_known(record["instances"]) > 1
-    identity.announced = announced if knows_a_peer else normalise_repr(announced)
-    if knows_a_peer:
-        identity.adopt_stored_wording(record["description"])
+    identity.stored_aliases = list(record["aliases"])
     return roster
+
+
+def _migrate_names(record: Mapping[str, Any], identity: Identity, roster: Roster) -> Mapping[str, Any]:
+    """Return an old record with today's description, or unchanged if it is that of another algorithm or group."""
+    name, group, rest = str.rpartition(record["description"], identity.describe_group(roster))
+    if not group or rest or not _is_former_name(name, identity, record):
+        return record
+    aliases = {name, record.get("announced", name)} - {identity.algorithm}
+    return {**record, "description": identity.describe(roster), "aliases": sorted(aliases)}
+
+
+def _is_former_name(name: str, identity: Identity, record: Mapping[str, Any]) -> bool:
+    """Return whether an earlier release had this name for the algorithm."""
+    if are_equal(name, identity.algorithm):
+        return True
+    model, _, digest = name.rpartition(" with code ")
+    own_model, has_digest, _ = identity.algorithm.rpartition(" with code ")
+    if not has_digest or not are_equal(model, own_model):
+        return False
+    if record["version"] > 1:
+        return digest in identity.code.list_former_digests()
+    # That digest covers the built-in code and the version of Python of its time, so it cannot be computed again.
+    log.warning(
+        "process %d: its stored state is of precede 0.7, and does not show whether the model's code has been edited "
+        "since. The class and its parameters are the same",
+        record["me"],
+    )
+    return True
 
 
 @contextmanager

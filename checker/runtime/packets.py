@@ -6,9 +6,9 @@ nil for a signal.
 For a direct model the contents are just the payload. For any other model they list `[message, clock, payload]` for each
 message that the packet carries.
 
-The stamps of these messages (`stamps`) come first, in a form that releases up to 0.9 pass over: the packet is the map
-`{1: stamps, 1: [message, control, contents]}`, of which they decode the last entry as a list. `stamps` is binary data:
-the stamp of the one message, or an array if there are several contents.
+The stamps of these messages (`stamps`) come first, in a map that has its key twice:
+`{1: stamps, 1: [message, control, contents]}`. `stamps` is binary data: the stamp of the one message, or an array if
+there are several contents. Packets in the stores of releases up to 0.9 are the bare array.
 """
 
 from __future__ import annotations
@@ -177,7 +177,7 @@ def flatten_stamped(content: Content) -> tuple[Any, ...]:
 
 
 def encode_handover(item: Content | Skips) -> bytes:
-    """Return a packet that starts with `HANDOVER`. An earlier release takes only a content without a stamp."""
+    """Return a packet that starts with `HANDOVER`."""
     tree = item if isinstance(item, Skips) else flatten_stamped(item) if item.stamp else flatten_content(item)
     packed: bytes = msgpack.packb(tree, buf_size=1024)
     return HANDOVER + packed

@@ -1,7 +1,7 @@
 """The vector timestamps by which the runtime orders the messages that are handed over, whatever the model.
 
 A member that has run a release up to 0.9 in this epoch has not tracked its causal past. A stamp whose past includes
-such a time is *partial*. Once a member has seen that all others are upgraded, it publishes its number of sends as its
+such a time is *partial*. A member publishes the number of sends with which it has started after that as its
 *stamp baseline*. All that a partial stamp leaves out was sent before that, so the baselines of all members complete it.
 
 Lists are indexed by member rank.

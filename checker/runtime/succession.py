@@ -66,7 +66,7 @@ class Succession:
         if (change := self.transition.advance()) is None:
             return None
         ended, roster = self.epoch, self.epoch.roster
-        ended.finish(change)
+        ended.finish()
         if self._setup.journal:
             self._setup.journal.remove_kinds(EPOCH_KINDS)
         sends, events = roster.earlier_sends + ended.scheduler.sends, roster.earlier_events + ended.scheduler.events
@@ -181,7 +181,7 @@ class Succession:
         self, to: int, frame: bytes, beginning: Change | None = None, progress: Progress | None = None
     ) -> bytes:
         number = self.epoch.roster.epoch
-        group = self._setup.identity.compute_checksum()
+        group = self._setup.identity.checksum
         instance = self.epoch.membership.find_instance(self._me)
         return encode_envelope(Envelope(group, number, self._me, to, instance, frame, beginning, progress))
 

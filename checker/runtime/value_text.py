@@ -7,23 +7,19 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
-from itertools import islice, permutations
 
 _TOKEN = re.compile(r"""'(?>[^'\\]|\\.)*+'|"(?>[^"\\]|\\.)*+"|, |.""", re.DOTALL)
 _CLOSING = {"{": "}", "(": ")", "[": "]", "<": ">"}
 _NUMBERS = re.compile(r"(?:[-+\d.e(){}, ]|True|False|frozenset)*")
 _PRIVATE_MODULE = re.compile(r"\bprecede_(?:user_\d+(?:_model)?|runtime_[0-9a-f]{8})\.")
 """The name under which this release or an earlier one has loaded a model's file."""
-MAX_ORDERS = 720
-"""The most texts of `list_dict_orders`: enough for one dict of six entries."""
 Arrange = Callable[[list[str]], list[str]]
 
 
-def normalise_repr(text: str, arrange: Arrange = list) -> str:
-    """Sort the items of sets, and drop the names of private modules.
+def normalise_repr(text: str, arrange: Arrange = sorted) -> str:
+    """Sort the items of sets, `arrange` the entries of dicts, and drop the names of private modules.
 
-    A set of numbers stays as it is: its order does not depend on the hash seed, and released nodes expect that order.
-    `arrange` orders the entries of each dict. By default they stay too, for the sake of released nodes.
+    A set of numbers stays as it is: its order does not depend on the hash seed, and peers of 0.15 expect that order.
     """
     return _read_items(iter(_TOKEN.findall(_PRIVATE_MODULE.sub("", text))), None, arrange)
 
@@ -31,26 +27,9 @@ def normalise_repr(text: str, arrange: Arrange = list) -> str:
 def are_equal(first: str, second: str) -> bool:
     """Return whether two texts show the same values, whatever the order of their sets and dicts."""
     try:
-        return normalise_repr(first, sorted) == normalise_repr(second, sorted)
+        return normalise_repr(first) == normalise_repr(second)
     except RecursionError:  # a peer's text may have any number of brackets
         return False
-
-
-def list_dict_orders(text: str) -> list[str]:
-    """Return a normalised text with the entries of its dicts in every order, up to `MAX_ORDERS` texts."""
-    dicts: list[list[str]] = []
-
-    def collect(entries: list[str]) -> list[str]:
-        dicts.append(entries)
-        return entries
-
-    texts = [normalise_repr(text, collect)]
-    for entries in reversed(dicts):  # outer dicts first, while the inner ones still have their texts
-        own, *others = ("{" + ", ".join(order) + "}" for order in islice(permutations(entries), MAX_ORDERS))
-        texts += list(
-            islice((known.replace(own, other) for other in others for known in texts), MAX_ORDERS - len(texts))
-        )
-    return texts
 
 
 def _read_items(tokens: Iterator[str], closing: str | None, arrange: Arrange) -> str:

@@ -162,7 +162,7 @@ def test_the_digest_of_a_node_covers_a_lazy_import_before_its_first_use(statemen
 
 @since(15)
 def test_a_node_with_a_lazy_import_knows_its_digest_of_release_0_13():
-    assert "a613892ef574" in ModelCode(load_model("lazily.py:Right").model).released_digests()
+    assert "a613892ef574" in ModelCode(load_model("lazily.py:Right").model).list_former_digests()
 
 
 @since(15)

@@ -395,8 +395,8 @@ class TestStoredState:
     @pytest.mark.parametrize(
         ("fields", "text"),
         [
-            ({"version": 0}, "has version 0, and this precede reads the versions up to 3"),
-            ({"version": 4}, "has version 4, and this precede reads the versions up to 3"),
+            ({"version": 0}, "has version 0, and this precede reads the versions up to 4"),
+            ({"version": 5}, "has version 5, and this precede reads the versions up to 4"),
             ({"me": 1}, r"is that of process 1 of Null\(\) for 3 processes, but this is process 2 of Null"),
             ({"me": 3}, "is that of process 3 of"),
             ({"counters": 5}, r"is damaged \(TypeError"),

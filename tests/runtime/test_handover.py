@@ -2,17 +2,13 @@
 
 import asyncio
 import json
-import zlib
 from itertools import cycle, islice
 from pathlib import Path
 
-import msgpack
 import pytest
 
 from precede import audit
 from precede.checker.runtime import contents
-from precede.checker.runtime.frames import decode_frame, encode_frame
-from precede.runtime import Core
 from tests.common.fixtures.runnable_models import Broker, Careless
 from tests.common.support.cores import Group
 from tests.common.support.nodes import in_event_loop, read, wait_until
@@ -190,40 +186,7 @@ class TestRetention:
                 await wait_until(lambda: not one.status().retained)
 
 
-def downgrade(frame):
-    """Return a frame of the first epoch as release 0.9 would have written it, apart from its packets."""
-    return encode_frame(decode_frame(frame)._replace(report=None))
-
-
-class TestEarlierReleases:
-    def test_they_get_the_eleven_fields_and_the_packets_that_they_know(self):
-        one, two = (Core("ks", me=me, processes=3) for me in (1, 2))
-        one.receive(downgrade(two.build_greeting(1)))
-        one.send(b"question")
-        frame = dict(one.take_output().frames)[2]
-        assert (frame[0], frame[1:5]) == (1, zlib.crc32(frame[5:]).to_bytes(4))
-        fields = msgpack.unpackb(frame[5:])
-        assert len(fields) == 11
-        ((tag, (message, _, payload)),) = msgpack.unpackb(fields[-1][0], strict_map_key=False).items()
-        assert (tag, message, payload) == (1, [1, 1, [2, 3]], b"question")  # 1 is the tag of a list
-
-    @in_event_loop
-    async def test_a_node_says_that_a_peer_hands_nothing_over(self, ports, caplog, monkeypatch):
-        async with ports.node(1, processes=3) as one, ports.node(2, processes=3) as two:
-            core, write = two._core, two._driver.network.write
-            greet = core.build_greeting
-            monkeypatch.setattr(core, "build_greeting", lambda *given, **named: downgrade(greet(*given, **named)))
-            monkeypatch.setattr(two._driver.network, "write", lambda peer, frame: write(peer, downgrade(frame)))
-            await wait_until(lambda: one.status().no_handover)
-            assert one.status().no_handover == "process 2 runs precede 0.9 or earlier, which hands no messages over"
-        assert caplog.text.count("Until it is upgraded, the survivors may differ if a member dies") == 1
-
-    def test_a_restart_does_not_forget_that(self):
-        group = Group("ks", durable=True)
-        group.cores[1].receive(downgrade(group.cores[2].build_greeting(1)))
-        group.collect(1), group.start(1)
-        assert group.cores[1].old_peers == [2]
-
+class TestStoresOfEarlierReleases:
     def start_upgraded(self, model):
         """1 has asked, and 2 has answered, under release 0.9. 3 has only the answer."""
         sample, group = json.loads(RELEASED.read_text())[model], Group(model, durable=True)

@@ -14,7 +14,6 @@ import precede.checker
 from precede.checker.runtime.algorithms import load_model
 from precede.checker.runtime.model_code import ModelCode
 from precede.models import ks
-from precede.models.catalog import CATALOG
 from precede.models.wrapped import WRAPPERS, wrapped
 
 ROOT = Path(__file__).parents[2]
@@ -41,12 +40,12 @@ import portable_models
 from precede.checker.runtime.codec import Codec
 from precede.checker.runtime.model_code import ModelCode
 
-report = {"digests": {}, "released": {}, "states": {}, "defaults": {}}
+report = {"digests": {}, "states": {}, "defaults": {}}
 names, states = json.load(sys.stdin)
 for name in names:
     model = getattr(portable_models, name)()
     code = ModelCode(model)
-    report["digests"][name], report["released"][name] = code.digest(), list(code.released_digests())
+    report["digests"][name] = code.digest()
     if name in states:
         codec = Codec(code)
         report["states"][name] = codec.pack(codec.flatten(model.start(1, 2))).hex()
@@ -71,17 +70,11 @@ def run_reporter(tmp_path):
     return run
 
 
-def assert_released_digests(report):
-    missed = {name for name, digest in RELEASED["digests"].items() if digest not in report["released"][name]}
-    assert missed <= {"WithNewCharacter"}  # later Pythons do not know which characters 3.11 escaped
-
-
 @pytest.mark.slow
 def test_released_data_is_read_and_reformatting_changes_nothing(run_reporter):
     original = run_reporter(RELEASED["states"])
     assert original["digests"] == DIGESTS
     assert original["defaults"]["WithLambdas"] == DEFAULTS["WithLambdas"]
-    assert_released_digests(original)
     source = MODELS.read_text()
     narrow = [sys.executable, "-m", "ruff", "format", "--isolated", "--line-length", "30", "-"]
     for reformatted in (
@@ -103,7 +96,6 @@ def test_another_python_has_the_same_digests_and_reads_the_same_states(version, 
     there = run_reporter(RELEASED["states"], python)
     assert there["digests"] == DIGESTS
     assert there["defaults"]["WithLambdas"] == DEFAULTS["WithLambdas"]
-    assert_released_digests(there)
     here = run_reporter(there["states"])
     assert here["defaults"] == run_reporter(here["states"], python)["defaults"] == DEFAULTS
 
@@ -156,11 +148,3 @@ def test_the_digest_does_not_depend_on_built_in_code(monkeypatch):
     monkeypatch.setattr(ks.KS, "title", "another title")
     monkeypatch.setattr(ks.KS, "send", lambda self, state, message: None)
     assert ModelCode(subclass(ks.KS)).digest() == before
-
-
-@pytest.mark.slow
-def test_released_stores_of_subclasses_of_built_in_models_are_recognised(monkeypatch):
-    """Their digests include the built-in code. If that must change, `model_code` has to supply its old text."""
-    monkeypatch.delitem(sys.modules, "mine", raising=False)  # another test's module would give `Mine` a source
-    for name, digest in RELEASED["subclasses"].items():
-        assert digest in ModelCode(subclass(CATALOG[name])).released_digests(), name

@@ -91,7 +91,7 @@ BUGS = {
         "three phases are drained", nothing_undeliverable,
     ),
     "missing packets are not awaited": (
-        # Either wait makes up for the other, but a peer of release 0.9 does not wait for acknowledgements.
+        # Either wait makes up for the other.
         ("transition.Transition._has_caught_up", "< theirs.packets", "< 0", " and not link.unacknowledged", ""),
         "frames are lost", exactly_once,
     ),
@@ -119,8 +119,8 @@ BUGS = {
     ),
 }  # fmt: skip
 """The edit of one method, the problem, and the property that breaks or the error with which a survivor stops."""
-AS_WITH_AN_OLD_PEER = "epoch.Epoch._has_old_survivor", "any(", "True or any("
-"""The hand-over delivers what a model that was frozen too early has left, except beside a peer of release 0.9."""
+WITHOUT_LAST_DELIVERIES = "epoch.Epoch.finish", "deliver_handed(deliverable)", "deliver_handed([]); rest += deliverable"
+"""The hand-over would deliver what a model that was frozen too early has left."""
 
 
 def explore(problem, properties):
@@ -146,7 +146,7 @@ def test_a_planted_bug_is_found(bug, monkeypatch):
     # Only the verdict counts here. Recording each line of this model for the report takes ten times as long.
     monkeypatch.setattr("precede.checker.core.explanation.reasons.add_explanations", lambda trace, *_: trace)
     if broken is nothing_undeliverable:
-        monkeypatch.setattr(*edit_method(*AS_WITH_AN_OLD_PEER))
+        monkeypatch.setattr(*edit_method(*WITHOUT_LAST_DELIVERIES))
     if broken is StateLost:
         with pytest.raises(ModelError, match="StateLost"):
             explore(problem, [exactly_once])

@@ -22,12 +22,13 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from precede.checker.runtime.algorithms import describe_algorithm, find_code, is_built_in, load_model
+from precede.checker.runtime.algorithms import describe_algorithm, find_code, is_built_in, load_model, read_algorithm
 from precede.checker.runtime.codec import Codec
 from precede.checker.runtime.destinations import Destinations
 from precede.checker.runtime.errors import AlgorithmError, SetupError
 from precede.checker.runtime.process import Outcome, Process
 from precede.checker.runtime.step_records import StepRecord, describe_effects
+from precede.checker.runtime.value_text import are_equal
 from precede.checker.support.errors import ModelError
 from precede.checker.support.progress import counted
 from precede.models import Message, Model, Packet, Signal
@@ -137,7 +138,7 @@ class _StepReplay:
         code = find_code(model)
         self.codec = Codec(code)
         self.algorithm = algorithm
-        self.is_same_algorithm = algorithm.startswith(f"{describe_algorithm(model, code)} for ")
+        self.is_same_algorithm = are_equal(read_algorithm(algorithm), describe_algorithm(model, code))
         self.process_numbers = _number_processes(execution.processes.to_pylist(), processes)
         self.nodes: dict[int, _Node] = {}
         self.links: defaultdict[tuple[int, int], _Link] = defaultdict(_Link)

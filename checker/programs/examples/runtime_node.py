@@ -58,7 +58,8 @@ class Process:
         """Return a hash of all that the process remembers, for --merge-states. Timeouts do not count here."""
         left_out = ("_journal", "_deadline", "_backoff")
         links = [
-            [value for name, value in vars(link).items() if name not in left_out] for link in self.core._links.values()
+            [value for name, value in vars(link).items() if name not in left_out]
+            for link in self.core._epoch.links.values()
         ]
         memory = sorted(self.disk.items()), links, self.core.waiting(), self.unsent, self.may_restart
         return hashlib.sha256(repr(memory).encode()).hexdigest()[:16]
