@@ -1,7 +1,7 @@
 """Computes the answers that compare_answers.py compares, with the precede that this process imports.
 
 Standard input has a JSON object that gives each command the file for its answer. This script must run with the sources
-of earlier commits too, so it uses few internal names, under their oldest paths. If one is gone, it ends with a
+of earlier commits too, so it uses few internal names. If one is gone, it ends with a
 traceback: only precede's own errors count as answers.
 """
 
@@ -9,9 +9,11 @@ from __future__ import annotations
 
 import dataclasses
 import hashlib
+import inspect
 import io
 import json
 import os
+import pkgutil
 import re
 import shlex
 import shutil
@@ -23,7 +25,9 @@ from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 from typing import Any
 
-from precede.checker.cli import run
+import click
+
+from precede.checker.cli import cli, run
 from precede.checker.core.problem_options import build_problem
 from precede.checker.support.errors import PrecedeError
 
@@ -102,7 +106,42 @@ def generate_tla(model: str) -> dict[str, Any]:
     return {"exit code": exit_code, "text": "\n".join(map(Path.read_text, files)) or " ".join(output.split())}
 
 
+def list_flags(command: click.Command) -> dict[str, Any]:
+    """Return the flags of a command, and its subcommands with theirs."""
+    options = [each for each in command.params if isinstance(each, click.Option)]
+    flags = {flag: {} for option in options for flag in (*option.opts, *option.secondary_opts)}
+    return flags | {name: list_flags(below) for name, below in getattr(command, "commands", {}).items()}
+
+
+def list_members(value: Any) -> dict[str, Any]:
+    """Return the parameters of a function, the public members of a class, or those of each name in `__all__`."""
+    if inspect.ismodule(value):
+        return {name: list_members(getattr(value, name)) for name in getattr(value, "__all__", ())}
+    if inspect.isclass(value):
+        names = [*dir(value), *getattr(value, "__dataclass_fields__", ())]
+        return {name: {} for name in names if not name.startswith("_")}
+    return {name: {} for name in inspect.signature(value).parameters} if inspect.isfunction(value) else {}
+
+
+def describe_command(name: str) -> dict[str, Any]:
+    """Return the names that a command offers; nothing if there is no such command."""
+    return {"names": list_flags(cli.commands[name])} if name in cli.commands else {}
+
+
+def describe_import(path: str) -> dict[str, Any]:
+    """Return the names that a dotted path offers, and all that a module defines; nothing if the import fails."""
+    try:
+        value = pkgutil.resolve_name(path)
+    except (ImportError, AttributeError):
+        return {}
+    members = vars(value).items() if inspect.ismodule(value) else ()
+    defined = {name: {} for name, member in members if getattr(member, "__module__", None) == path}
+    return {"names": list_members(value), "defined": defined}
+
+
 ANALYSES: dict[str, Callable[[str], dict[str, Any]]] = {
+    "flags": describe_command,
+    "import": describe_import,
     "formulas": translate_to_formulas,
     "symmetry": analyse_symmetry,
     "tla": generate_tla,

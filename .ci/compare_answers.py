@@ -3,9 +3,10 @@
 Exit codes and JSON documents, and so all verdicts and counts, must be equal. Timings and the version are left out. A
 field that only the working tree has is listed, but is no difference. The exit code is 1 if anything differs.
 
-With --promise, the commit is a release, by default each of the last two. Only what breaks a program counts: another
-exit code, or a field that is gone or has become null (docs/compatibility.md). The release run does this, by a test.
-A command `python FILE` runs a program in users' style, which must also print the same.
+With --promise, the commit is the last release. Only what breaks a program that follows its manual counts: another exit
+code, or the loss of a name or of a JSON field that the manual shows (docs/compatibility.md). The release run does this,
+by a test. A command `python FILE` runs a program in users' style, which must also print the same. `flags COMMAND` and
+`import PATH` list the names that a command or an import path of the manual offers.
 
 Besides precede's own commands there are `formulas MODEL`, `symmetry MODEL` and `tla MODEL`, which only translate or
 analyse a model, and so are quick. answers.py computes all answers. Those of a commit are cached.
@@ -40,23 +41,23 @@ MEASUREMENTS = ("seconds", "memory_bytes", "per_second")
 """The endings of the names of fields that differ from run to run."""
 INCIDENTAL_FIELDS = {"tool", "file", "machine"}
 """Fields that name the version, or the place of its sources."""
-REMARKS = {"stopped", "note"}
-"""Fields with text for people, in which null says that there is nothing to remark."""
 ONE_SLIP = "check tests/cases/check/asymmetric.py:OneSlip --symmetry --engine states"
 NO_ROW = "prove tests/cases/prove/unproved/norow.py:NoRow --seeds 1 --sends 2"
 PROGRAMS = "tests/cases/promise"
 """The folder of the Python programs, `run_*.py`, and of their modules. They print no text for people."""
-EXACT_FIELDS = {"exit code", "standard output"}
-"""The parts of an answer in which any change breaks the promise."""
-CORRECTED = {
-    ("865e979f", ONE_SLIP): "it refused the model, in which 0.10 found the violation",
-    ("5302a803", f"python {PROGRAMS}/run_setting.py"): "it ignored the setting, and so missed the violation",
-    ("5302a803", f"python {PROGRAMS}/run_patch.py"): "it ignored the patch, and so missed the violation",
-    ("5302a803", f"python {PROGRAMS}/run_collect.py"): "the property wrote into a copy of the caller's module",
-    ("2bb22f6c", NO_ROW): "its remedy blamed the variable DELIV and its line, which are not the obstacle",
-    ("5302a803", NO_ROW): "its remedy blamed the variable DELIV and its line, which are not the obstacle",
+EXACT_PARTS = {"/exit code", "/standard output", "/json"}
+"""The parts of an answer that must stay as they are, except that a JSON document is compared by its fields."""
+LAST_RELEASE = "a2890072"
+"""Its manual gives the names and the models to compare. When it changes, empty `INTENDED_BREAKS`."""
+INTENDED_BREAKS = {
+    "flags bounded": "it is `check --engine z3`",
+    "flags seek": "it is `check --search directed`",
+    "flags sizes": "it is `check --sizes`",
+    "flags growth": "it is `bench` with a range of sends",
+    "flags readings": "it is `claims --readings`",
+    "flags findings": "it is `claims --findings`",
 }
-"""The wrong results of releases, by commit and command, each with what was wrong. Only these may break the promise."""
+"""The commands that may break the promise, each with the reason. The changelog gives the steps to upgrade."""
 
 SEARCHES = (
     "--sends 3",
@@ -120,6 +121,8 @@ OTHER_COMMANDS = (
 )
 LOG_FOLDERS = ("tests/data/logs", "tests/data/telemetry")
 
+USER_PAGE = re.compile(r"(README|(docs|models)/(?!internals/|contributing).*)\.md")
+CODE = re.compile(r"^```.*?^```|`[^`\n]+`", re.DOTALL | re.MULTILINE)
 MANUAL_FILE = re.compile(r"^```python\n(# ([\w-]+\.py)\n.*?)^```$", re.DOTALL | re.MULTILINE)
 TEST_MODELS = (
     *(f"tests/cases/{folder}/**/*.py" for folder in ("faults", "minimal", "natural", "prove")),
@@ -142,14 +145,33 @@ class Difference(NamedTuple):
 ABSENT = "(absent)"
 
 
+def open_archive(commit: str, *paths: str) -> tarfile.TarFile:
+    """Return these files and folders of a commit."""
+    return tarfile.open(fileobj=io.BytesIO(subprocess.check_output(["git", "archive", commit, *paths], cwd=ROOT)))
+
+
+@cache
+def read_manual() -> dict[str, str]:
+    """Return the text of each page for users of the last release, by its path."""
+    with open_archive(LAST_RELEASE, "*.md") as archive:
+        pages = filter(USER_PAGE.fullmatch, archive.getnames())
+        return {page: archive.extractfile(page).read().decode() for page in pages}
+
+
+@cache
+def find_in_manual(pattern: str) -> frozenset[str]:
+    """Return the matches of a regular expression in the code that the manual shows, in blocks or in the text."""
+    code = "\n".join(CODE.findall("\n".join(read_manual().values())))
+    return frozenset(re.findall(pattern, code))
+
+
 @cache
 def read_model_files() -> dict[str, str]:
     """Return the text of each file with models in users' style, by its path. The manual's are in `manual/PAGE/`."""
     paths = sorted(path for pattern in TEST_MODELS for path in ROOT.glob(pattern))
     files = {str(path.relative_to(ROOT)): path.read_text() for path in paths}
-    for page in (ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))):
-        folder = page.relative_to(ROOT).with_suffix("")
-        files |= {f"manual/{folder}/{name}": text for text, name in MANUAL_FILE.findall(page.read_text())}
+    for page, content in read_manual().items():
+        files |= {f"manual/{page.removesuffix('.md')}/{name}": text for text, name in MANUAL_FILE.findall(content)}
     return files
 
 
@@ -170,8 +192,11 @@ def list_user_models() -> list[str]:
 
 
 def list_promised_commands() -> list[str]:
-    """Return the commands for --promise: every kind of search, long and violated checks, other jobs, and programs."""
-    commands = [f"check {name} {search}" for name in MODEL_KINDS for search in SEARCHES]
+    """Return the commands for --promise: the manual's names and models, each kind of search and job, and programs."""
+    commands = [f"flags {name}" for name in sorted(find_in_manual(r"\bprecede ([a-z][a-z-]*)"))]
+    commands += [f"import {path}" for path in sorted(find_in_manual(r"\bprecede(?:\.\w+)*"))]
+    commands += [f"check {model} --sends 2" for model in list_user_models() if model.startswith("manual/")]
+    commands += [f"check {name} {search}" for name in MODEL_KINDS for search in SEARCHES]
     commands += [f"check {arguments}" for arguments in LONG_VIOLATIONS]
     commands += [f"python {PROGRAMS}/{file.name}" for file in sorted((ROOT / PROGRAMS).glob("run_*.py"))]
     logs = [path.relative_to(ROOT) for folder in LOG_FOLDERS for path in sorted((ROOT / folder).iterdir())]
@@ -193,7 +218,7 @@ def list_commands() -> list[str]:
     commands += list_promised_commands()
     models = list_user_models()
     commands += [f"{kind} {model}" for kind in ("formulas", "symmetry", "tla") for model in (*CATALOG, *models)]
-    commands += [f"check {model} --sends 2" for model in models]
+    commands += [f"check {model} --sends 2" for model in models if not model.startswith("manual/")]
     return [*commands, *(f"prove {model} --seeds 1" for model in models if model.startswith(PROVED_MODELS))]
 
 
@@ -232,8 +257,7 @@ def install_sources(commit: str | None, folder: Path) -> None:
         for name in SOURCE_FOLDERS:
             shutil.copytree(ROOT / name, package / name)
     else:
-        archive = subprocess.check_output(["git", "archive", commit, *SOURCE_FOLDERS], cwd=ROOT)
-        with tarfile.open(fileobj=io.BytesIO(archive)) as sources:
+        with open_archive(commit, *SOURCE_FOLDERS) as sources:
             sources.extractall(package)
     shutil.copytree(package / "checker" / "entrance", package, dirs_exist_ok=True)
 
@@ -279,7 +303,7 @@ def find_differences(before: Any, after: Any, path: str = "") -> Iterator[Differ
 
 
 def find_breaks(before: Any, after: Any, path: str = "") -> Iterator[Difference]:
-    """Yield what breaks a program that reads the answer: another exit code or output, or a field gone or now null."""
+    """Yield what breaks a program that reads the answer: another exit code or output, or a lost name or field."""
     name = path.rpartition("/")[2]
     if isinstance(before, dict) and isinstance(after, dict):
         for field, value in before.items():
@@ -287,13 +311,12 @@ def find_breaks(before: Any, after: Any, path: str = "") -> Iterator[Difference]
     elif isinstance(before, list) and isinstance(after, list):
         for old, new in zip(before, after, strict=False):
             yield from find_breaks(old, new, f"{path}[]")
-    elif before != after and (after is ABSENT or name in EXACT_FIELDS or (after is None and name not in REMARKS)):
+    elif after is ABSENT:
+        # The site lists all flags and public names, but not all fields, and nothing else of a module.
+        if not path.startswith(("/json/", "/defined/")) or name in find_in_manual(r"\w+"):
+            yield Difference(path, before, after)
+    elif before not in (after, None) and path in EXACT_PARTS:
         yield Difference(path, before, after)
-
-
-def list_releases() -> list[str]:
-    """Return the commits of the releases in the changelog, the latest first."""
-    return re.findall(r"^Released as commit (\w+)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
 
 
 def format_difference(difference: Difference) -> str:
@@ -320,25 +343,24 @@ def report_differences(before: Mapping[str, Any], after: Mapping[str, Any]) -> i
     return 1 if differing else 0
 
 
-def report_breaks(commit: str, before: Mapping[str, Any], after: Mapping[str, Any]) -> int:
-    """Print where the answers break the promise of the release `commit`, and return the exit code."""
-    corrected = {command: reason for (release, command), reason in CORRECTED.items() if commit.startswith(release)}
+def report_breaks(before: Mapping[str, Any], after: Mapping[str, Any]) -> int:
+    """Print where the answers break the promise to programs, and return the exit code."""
     broken = 0
     for command in before:
         breaks = list(find_breaks(before[command], after[command]))
-        if breaks and command in corrected:
-            print(f"{command}\n  corrected: {corrected[command]}")
+        if breaks and command in INTENDED_BREAKS:
+            print(f"{command}\n  intended: {INTENDED_BREAKS[command]}")
         elif breaks:
             broken += 1
             print(command, *map(format_difference, breaks), sep="\n")
-    print(f"{broken} of {len(before)} commands break the promise of {commit[:8]} to programs")
+    print(f"{broken} of {len(before)} commands break the promise to programs")
     return 1 if broken else 0
 
 
 def main() -> int:
     """Compare the answers, print the differences, and return the exit code."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("commit", nargs="?", help="default: the latest release; with --promise the last two")
+    parser.add_argument("commit", nargs="?", default=LAST_RELEASE, help="default: the last release")
     parser.add_argument("--promise", action="store_true", help="report only what breaks a program")
     parser.add_argument(
         "--only",
@@ -351,15 +373,12 @@ def main() -> int:
     commands = select_commands(list_promised_commands() if options.promise else list_commands(), options.only)
     if not commands:
         parser.error(f"no command matches {' and '.join(options.only)}")
-    names = [options.commit] if options.commit else list_releases()[: 2 if options.promise else 1]
-    revisions = [f"{name}^{{commit}}" for name in names]
-    commits = subprocess.check_output(["git", "rev-parse", *revisions], cwd=ROOT, text=True).split()
-    print(f"running {len(commands)} commands with {', '.join(names)} and with the working tree", flush=True)
+    revision = f"{options.commit}^{{commit}}"
+    commit = subprocess.check_output(["git", "rev-parse", revision], cwd=ROOT, text=True).strip()
+    print(f"running {len(commands)} commands with {options.commit} and with the working tree", flush=True)
     with ThreadPoolExecutor(2) as pool:
-        after, *earlier = pool.map(lambda commit: collect_answers(commit, commands), (None, *commits))
-    if not options.promise:
-        return report_differences(earlier[0], after)
-    return max(report_breaks(commit, before, after) for commit, before in zip(commits, earlier, strict=True))
+        before, after = pool.map(lambda source: collect_answers(source, commands), (commit, None))
+    return report_breaks(before, after) if options.promise else report_differences(before, after)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
-"""Tests of the promise to programs: the exit codes of the last two releases stay, and so does each JSON field."""
+"""Tests of the promise to programs: what the manual of the last release shows keeps working."""
 
+import re
 import runpy
 import subprocess
 import sys
@@ -10,7 +11,8 @@ import pytest
 ROOT = Path(__file__).parents[1]
 SCRIPT = ROOT / ".ci" / "compare_answers.py"
 COMPARISON = runpy.run_path(str(SCRIPT))
-RELEASED = {"exit code": 12, "json": {"depth": 3, "seconds": 0.1, "orbits": None, "stopped": "why", "runs": [{"n": 1}]}}
+RELEASED = {"exit code": 12, "json": {"depth": 3, "kept": 0, "stopped": "why", "steps": [{"process": 1}]}}
+"""An answer of the last release, whose manual shows each field but `kept`."""
 
 
 def answer(exit_code=12, without=None, **fields):
@@ -21,43 +23,55 @@ def answer(exit_code=12, without=None, **fields):
 @pytest.mark.parametrize(
     ("now", "broken"),
     [
-        (answer(depth=4, orbits=2, stopped=None, added=1, runs=[]), []),
+        (answer(depth=4, stopped=None, added=1, steps=[]), []),
+        (answer(depth=None), []),
+        (answer(without="kept"), []),
         (answer(exit_code=2), ["/exit code"]),
-        (answer(depth=None), ["/json/depth"]),
-        (answer(seconds=None), ["/json/seconds"]),
-        (answer(without="orbits"), ["/json/orbits"]),
         (answer(without="stopped"), ["/json/stopped"]),
-        (answer(runs=[{}, {"n": 1}]), ["/json/runs[]/n"]),
+        (answer(steps=[{}, {"process": 1}]), ["/json/steps[]/process"]),
         ({"exit code": 12, "json": None}, ["/json"]),
     ],
 )
-def test_only_another_exit_code_or_a_lost_field_breaks_the_promise(now, broken):
+def test_only_another_exit_code_or_a_lost_field_of_the_manual_breaks_the_promise(now, broken):
     assert [each.path for each in COMPARISON["find_breaks"](RELEASED, now)] == broken
 
 
-def test_a_correction_excuses_only_its_own_command_and_release():
-    def exit_code(release, command):
-        return COMPARISON["report_breaks"](release, {command: RELEASED}, {command: answer(exit_code=2)})
+@pytest.mark.slow
+def test_an_intended_break_excuses_only_its_own_command():
+    def exit_code(command):
+        return COMPARISON["report_breaks"]({command: RELEASED}, {command: answer(exit_code=2)})
 
-    for release, command in COMPARISON["CORRECTED"]:
-        assert command in COMPARISON["list_promised_commands"]()
-        assert (exit_code(release, command), exit_code("other", command), exit_code(release, "list")) == (0, 1, 1)
+    intended = COMPARISON["INTENDED_BREAKS"]
+    assert set(intended) <= set(COMPARISON["list_promised_commands"]())
+    assert not any(map(exit_code, intended)) and exit_code("list") == 1
+
+
+def test_the_last_release_is_the_one_below_the_current_version_in_the_changelog():
+    file = f"{COMPARISON['LAST_RELEASE']}:checker/support/version.py"
+    source = subprocess.check_output(["git", "show", file], cwd=ROOT, text=True)
+    previous = re.findall(r"^## (\d+\.\d+)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)[1]
+    assert f'VERSION = "{previous}.' in source
+
+
+@pytest.mark.slow
+def test_a_lost_flag_keyword_or_import_path_breaks_the_promise():
+    worker = runpy.run_path(str(SCRIPT.with_name("answers.py")))
+    for command, *path in [("flags trace", "export", "--to"), ("import precede", "check", "sends")]:
+        before, after = worker["compute_answer"](command), worker["compute_answer"](command)
+        del after["names"][path[0]][path[1]]
+        assert [each.path for each in COMPARISON["find_breaks"](before, after)] == ["/".join(["/names", *path])]
+        gone = worker["compute_answer"](f"{command}_gone")
+        assert "/names" in [each.path for each in COMPARISON["find_breaks"](before, gone)]
+
+
+def test_of_a_module_without_public_names_only_those_in_the_manual_must_stay():
+    before = {"defined": {"export_claims": {}, "claim_queries": {}}}
+    assert [each.path for each in COMPARISON["find_breaks"](before, {"defined": {}})] == ["/defined/export_claims"]
 
 
 def test_a_python_program_must_print_the_same():
     before, after = ({"exit code": 0, "standard output": verdict} for verdict in ("violated", "holds"))
     assert [each.path for each in COMPARISON["find_breaks"](before, after)] == ["/standard output"]
-
-
-@pytest.mark.slow
-@pytest.mark.release_only
-def test_a_python_program_shows_that_0_13_ignored_a_setting(tmp_path, monkeypatch, capsys):
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    collect_answers = runpy.run_path(str(SCRIPT))["collect_answers"]
-    commands = ["python tests/cases/promise/run_setting.py"]
-    before, after = (collect_answers(release, commands) for release in ("2b086250", "5302a803"))
-    assert COMPARISON["report_breaks"]("2b086250", before, after) == 1
-    assert "-1 violated\n    +1 holds" in capsys.readouterr().out
 
 
 @pytest.mark.slow

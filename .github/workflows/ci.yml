@@ -52,6 +52,8 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
+          fetch-depth: 0 # a test reads the manual of the last release
+        with:
           path: My Projects/precede
       - uses: actions/setup-python@v7
         with:
