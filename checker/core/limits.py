@@ -25,8 +25,7 @@ from precede.checker.support.errors import Stop
 from precede.checker.support.hooks import notify
 from precede.checker.support.notebook_cells import name_source
 from precede.checker.support.portable import current_memory, processor_seconds, worker_count
-from precede.checker.support.progress import Progress
-from precede.checker.support.progress import counted as counted
+from precede.checker.support.progress import Progress, counted
 from precede.checker.support.signals import Deadline, deadline, every_cpu_seconds, on_interrupt
 from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason, is_interrupt, time_is_up
 from .loading.model_frames import find_model_frames, list_user_frames

@@ -10,7 +10,6 @@ from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 from precede.models import Message, Packet, Signal, Step
-from precede.models.validation import HOOKS as HOOKS
 from .identity import deduplicate, freeze_snapshot, thaw
 from .incarnations import tag_of
 from .shapes import Shape

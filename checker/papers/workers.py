@@ -12,8 +12,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from precede.checker.core.trace import Trace
+from precede.checker.support.pool_worker import Handler
 from precede.checker.support.portable import can_fork, cpu_count, reuse_freed_memory, use_workers
-from precede.checker.support.process_pool import Handler, ProcessPool, Task
+from precede.checker.support.process_pool import ProcessPool, Task
 from .tasks import TaskResult, deserialize_result, serialize_result
 
 MAX_WORKERS = 8

@@ -158,8 +158,6 @@ class Program(ExternalProgram):
         remarks = self.answers.remarks
         if control.DROPPED_REPEAT in remarks:
             yield control.DROPPED_REPEATS
-        elif self.is_maelstrom(bounds.processes) and control.WATCHES_REPEATS not in remarks:
-            yield "this earlier version of the adapter hides repeated deliveries"
         if bounds.self_addressed == "forbidden":
             nodes = map(node_of, self.answers.steps.values())
             if any(sender == node.me for node in nodes for sender, _ in node.reply.delivered):

@@ -23,9 +23,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import IO
 
-from .pool_worker import BOOTSTRAP, read_message, serve, write_message
-from .pool_worker import PRINTED as PRINTED
-from .pool_worker import Handler as Handler
+from .pool_worker import BOOTSTRAP, Handler, read_message, serve, write_message
 from .portable import die_with_parent, own_memory
 from .signals import block_signals
 from .subprocesses import DEVNULL, PIPE, ManagedProcess

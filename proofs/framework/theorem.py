@@ -106,10 +106,6 @@ class Theorem:
     refutation: Refutation | None = None  # given if the statement is false as printed
     repaired: str = ""  # the statement that is proved in its place
 
-    def all_conditions(self, steps: Steps = ALL_STEPS) -> list[Condition]:
-        """Return the verification conditions of the inductions, followed by the theorem's own."""
-        return [*(c for induction in self.rests_on for c in induction.conditions(steps)), *self.conditions(steps)]
-
     def witnesses(self) -> list[Witness]:
         """Return all non-vacuity checks: named formulas that must be satisfiable."""
         return [*(w for one in self.rests_on for w in one.witnesses()), *self.witness()]

@@ -13,7 +13,7 @@ from precede.checker.audit.distributed.datasets import Block, CannotPartition, d
 from precede.checker.audit.distributed.logged_clocks import read_logged_clocks
 from precede.checker.audit.execution import execution_from_table
 from precede.checker.audit.matching.clock_checks import ORDER_IN_EVENT, Inference
-from precede.checker.audit.matching.clock_inference import add_ids_from_texts, infer_execution, read_clocks
+from precede.checker.audit.matching.clock_inference import add_ids_from_texts, read_clocks
 from precede.checker.audit.on_spark.datasets import BLOCKS, SparkDataset
 from precede.checker.audit.on_spark.frames import Caches, create_frame
 from precede.checker.audit.readers import clock_columns
@@ -64,6 +64,12 @@ def test_nested_columns_are_spelled_as_json():
         assert spell_clocks(pa.chunked_array([other])).to_pylist() == other
 
 
+def infer_execution(table):
+    inference = Inference()
+    execution = read_clocks(table, WORDS, inference, has_ids=False)
+    return execution, inference.list_problems(has_ids=False)[0]
+
+
 def test_problems_and_deliveries_are_those_of_the_oracle():
     codes = set()
     for seed in range(200):
@@ -71,7 +77,7 @@ def test_problems_and_deliveries_are_those_of_the_oracle():
         table = table.filter([type(parse_clock(text or "")) is dict for text in table["clock"].to_pylist()])
         rows = [(row["process"], row["line"], parse_clock(row["clock"])) for row in table.to_pylist()]
         expected = check_clocks(Event(host, clock[host], line, clock) for host, line, clock in rows if host in clock)
-        execution, problems, _ = infer_execution(table, WORDS)
+        execution, problems = infer_execution(table)
         deliveries = [(line, message) for line, _, kind, message, *_ in list_events(execution) if kind == DELIVER]
         found = [(problem.line, problem.code) for problem in problems if problem.code in ORDER_IN_EVENT]
         assert (sorted(found), sorted(deliveries)) == expected, seed
@@ -81,9 +87,9 @@ def test_problems_and_deliveries_are_those_of_the_oracle():
 
 def test_sparse_clocks_of_many_processes_need_little_memory():
     table = tabulate([(f"p{n}", json.dumps({f"p{n}": 1, f"p{n - n % 2}": 1}), "") for n in range(10_000)])
-    infer_execution(table[:4], WORDS)
+    infer_execution(table[:4])
     tracemalloc.start()
-    execution, problems, _ = infer_execution(table, WORDS)
+    execution, problems = infer_execution(table)
     _, peak = tracemalloc.get_traced_memory()
     tracemalloc.stop()
     assert (len(execution.messages), problems) == (5000, []) and peak < 20e6  # a matrix would take 800 MB

@@ -225,6 +225,17 @@ def test_a_maelstrom_node_may_be_a_javascript_module():
 
 
 @sweep
+def test_an_adapter_that_would_hide_repeats_is_refused_and_a_new_copy_works(capsys):
+    adapter = Path("maelstrom.py")
+    adapter.write_text(adapter.read_text().replace('{"watches-repeats"}', "set()"))
+    command = ["check", "--program", command_of("A mael.py once"), "--processes", "2"]
+    assert run(command) == 2 and "is outdated" in capsys.readouterr().err
+    assert run(["node", "maelstrom"]) == 0
+    adapter.write_text(capsys.readouterr().out)
+    assert run(command) == 0
+
+
+@sweep
 def test_a_maelstrom_node_without_control_never_holds():
     result = check(program=f"{ADAPTER} {PYTHON} -S mael.py once", processes=2)
     assert result.exit_code == 3 and "threads and timers could not be controlled" in result

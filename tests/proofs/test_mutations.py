@@ -17,6 +17,7 @@ from itertools import islice
 import pytest
 
 from precede.proofs.catalog import THEOREMS
+from precede.proofs.framework.steps import ALL_STEPS
 from tests.common.fixtures.proof_mutations import (
     BROKEN,
     EQUIVALENT,
@@ -88,7 +89,9 @@ def test_no_condition_depends_on_the_code_of_an_unsafe_reading():
 
 
 def test_the_conditions_of_a_correct_proof_have_no_counterexample():
-    assert not has_counterexample(claim_of("C-B-1-BSS").all_conditions(), ATTEMPTS[:1])
+    claim = claim_of("C-B-1-BSS")
+    conditions = [condition for part in (*claim.rests_on, claim) for condition in part.conditions(ALL_STEPS)]
+    assert not has_counterexample(conditions, ATTEMPTS[:1])
 
 
 @pytest.mark.sample(30)

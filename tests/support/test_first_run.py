@@ -50,12 +50,9 @@ def unwritable(tmp_path: Path) -> Path:
 def test_the_variables_choose_the_folder_in_their_order(tmp_path: Path, monkeypatch: Any) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("PRECEDE_CACHE_DIR", raising=False)
-    monkeypatch.delenv("NUMBA_CACHE_DIR", raising=False)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     beside_sources = Path(kernels.__file__).parent / "__pycache__/kernels"
     assert list_cache_folders() == [tmp_path / "precede/kernels", beside_sources]
-    monkeypatch.setenv("NUMBA_CACHE_DIR", "old")
-    assert list_cache_folders() == [tmp_path / "old/kernels"]
     monkeypatch.setenv("PRECEDE_CACHE_DIR", "new")
     assert list_cache_folders() == [tmp_path / "new/kernels"]
 

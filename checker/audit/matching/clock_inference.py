@@ -13,7 +13,6 @@ the last tick was received; and anything before the start of the log or in missi
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Sequence, Set
 from typing import NamedTuple
 
@@ -31,7 +30,6 @@ from ..readers.vocabulary import Vocabulary
 from ..tables import DELIVER, OTHER, SEND
 from .clock_checks import (
     Inference,
-    LogProblem,
     check_events,
     read_texts,
     report_possibly_overtaken,
@@ -66,17 +64,6 @@ def read_clocks(table: pa.Table, words: Vocabulary, inference: Inference, has_id
         return None
     report_possibly_overtaken(inference, events, steps, receipts, everything, words)
     return _build_execution(events, choose_deliveries(inference, tabulate_receipts(events, receipts)), hosts)
-
-
-def infer_execution(table: pa.Table, words: Vocabulary) -> tuple[Execution | None, list[LogProblem], Counter[str]]:
-    """Infer an execution from `EVENTS` rows with clocks; return it with all problems and the counts of ambiguities.
-
-    The execution is None if no event has a usable clock.
-    """
-    inference = Inference()
-    execution = read_clocks(table, words, inference, has_ids=False)
-    problems, _ = inference.list_problems(has_ids=False)
-    return execution, problems, inference.ambiguities
 
 
 def tabulate_receipts(events: ClockEvents, receipts: News) -> pa.Table:

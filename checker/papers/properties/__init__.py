@@ -10,6 +10,7 @@ A claim whose id ends in "-msg" is about what a packet carries. Some claims are 
 then the evidence against a reading. The module of each paper (`ks`, `jang`, `gk`, `sa`) explains its variables.
 """
 
+from precede.checker.core.claims import Claim
 from . import (
     baselines,
     chains,
@@ -30,7 +31,7 @@ from . import (
     sa_merge,
     sa_sizes,
 )
-from .registry import CLAIMS, Claim, claim
+from .registry import CLAIMS, claim
 
 __all__ = [
     "CLAIMS",

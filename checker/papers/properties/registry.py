@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from precede.checker.core.claims import Claim as Claim
-from precede.checker.core.claims import Predicate
+from precede.checker.core.claims import Claim, Predicate
 from precede.models import Step
 
 CLAIMS: dict[str, Claim] = {}

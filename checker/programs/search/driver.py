@@ -27,7 +27,9 @@ from precede.checker.search.explicit.explore import explore
 from precede.checker.search.outcome import CheckOutcome
 from precede.checker.search.series import OnProgress
 from precede.checker.search.vacuity_checks import downgrade_unfinished_scenario
+from precede.checker.support.errors import UsageError
 from precede.checker.support.verdicts import Verdict
+from ..control import WATCHES_REPEATS
 from ..model import Program
 from ..slow_timers import SlowTimerProgram
 from .confirmation import confirm_program_result
@@ -53,12 +55,18 @@ UNCONFIRMED_FAILURE = "no run with these inputs was found, and there may be none
 SLOW_TIMERS_WARNING = (
     "of the runs in which a timer overtakes a packet, only short ones were tried; --engine states tries all"
 )
+OUTDATED_ADAPTER = (
+    "this copy of the adapter for Maelstrom is outdated, and hides repeated deliveries; `precede node maelstrom` "
+    "prints today's"
+)
 
 
 def check_program(problem: Problem, engines: Engines) -> Result:
     """Search, and confirm the result. Raises ProgramError, with the shortest run to a failure as its `report`."""
     program = problem.calls.model
     assert isinstance(program, Program)
+    if program.is_maelstrom(problem.bounds.processes) and WATCHES_REPEATS not in program.answers.remarks:
+        raise UsageError(OUTDATED_ADAPTER)
 
     def search(problem: Problem) -> Result:
         result = _search_short_runs_first(problem, engines)

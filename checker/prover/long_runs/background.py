@@ -14,8 +14,9 @@ from collections.abc import Callable, Sequence
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty
 from precede.checker.search.directed.blocked_senders import find_blocked_sender
+from precede.checker.support.pool_worker import PRINTED
 from precede.checker.support.portable import can_fork, limit_memory, worker_count
-from precede.checker.support.process_pool import PRINTED, ProcessPool, Task
+from precede.checker.support.process_pool import ProcessPool, Task
 from . import run_long
 from .result import LongRuns
 

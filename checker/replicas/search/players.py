@@ -283,13 +283,13 @@ def _encode_plan(plan: Plan, wants_picks: bool) -> bytes:
 
 
 class _Outcome(NamedTuple):
-    """Fields of `Played`, as a runner reports them. The runners of earlier releases lack those with a default."""
+    """Fields of `Played`, as a runner reports them."""
 
     view: int
     sent: bool
     refused: str | None
-    has_wrong_effect: bool = False
-    has_unsent: bool = False
+    has_wrong_effect: bool
+    has_unsent: bool
 
 
 def _decode_run(plan: Plan, reply: dict[str, Any]) -> Run:

@@ -28,7 +28,7 @@ def list_cache_folders() -> list[Path]:
 
     The package's own `__pycache__` serves users whose home is missing or read-only.
     """
-    chosen = os.environ.get("PRECEDE_CACHE_DIR") or os.environ.get("NUMBA_CACHE_DIR")
+    chosen = os.environ.get("PRECEDE_CACHE_DIR")
     if chosen:
         return [Path(os.path.abspath(os.path.expanduser(chosen))) / "kernels"]
     places = [user_cache(), Path(__file__).parent / "__pycache__"]

@@ -20,13 +20,13 @@ from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from precede.checker.core.code.source import Definition
 from ..smt import terms as smt
 from ..smt.solver import is_valid
 from ..smt.terms import Term
 from . import values as sym
 from .context import Translation
 from .errors import Location, Unsupported
-from .introspection.names import Definition
 from .values import SymCollection, Value
 from .values.heap import Freeze, Heap
 from .values.queue_heads import HeadChoices

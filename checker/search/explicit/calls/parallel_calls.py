@@ -37,7 +37,8 @@ from ..storage.tables import Array
 from .call_results import ResultBlock, ResultStore
 
 if TYPE_CHECKING:
-    from precede.checker.support.process_pool import Handler, ProcessPool, Task
+    from precede.checker.support.pool_worker import Handler
+    from precede.checker.support.process_pool import ProcessPool, Task
 
 RECEIVE, SEND, INTERNAL_CALL, FACTS = range(4)
 """The kinds of call. FACTS asks which messages a state or copy says must still reach whom. A request begins with a
@@ -381,7 +382,7 @@ def _has_alternatives(results: ResultBlock) -> bool:
 
 def _read_reply(task: Task) -> Refusal | BlockReply:
     """Return a worker's reply. One that has died or has printed counts as refusing, the latter for good."""
-    from precede.checker.support.process_pool import PRINTED
+    from precede.checker.support.pool_worker import PRINTED
 
     if task.reply in (b"", PRINTED):
         return Refusal(is_final=task.reply == PRINTED)

@@ -13,7 +13,7 @@ import ast
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TypeVar
 
-from precede.checker.core.code.source import Definition as Definition
+from precede.checker.core.code.source import Definition
 
 Node = TypeVar("Node", bound=ast.AST)
 

@@ -23,11 +23,12 @@ from types import FunctionType
 from typing import Any
 
 from precede.checker.core.code.reach import is_library_module
+from precede.checker.core.code.source import Definition
 from .. import values as sym
 from ..errors import Unsupported
 from ..evaluator import Evaluator
 from ..introspection.definitions import find_definition
-from ..introspection.names import Definition, find_local_names, mentioned_names, walk_scope
+from ..introspection.names import find_local_names, mentioned_names, walk_scope
 from ..library import intrinsics
 from ..library.library_calls import call_library
 from ..operations.iteration import EMPTY_TUPLE, make_iterator

@@ -19,13 +19,14 @@ from contextlib import AbstractContextManager, nullcontext
 from functools import partial, reduce
 from typing import Any
 
+from precede.checker.core.code.source import Definition
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
 from ..evaluator import Evaluator
 from ..introspection.classes import field_names, has_fixed_keys
-from ..introspection.names import Definition, assigned_names, mentioned_names
+from ..introspection.names import assigned_names, mentioned_names
 from ..introspection.type_expressions import require_plain_type
 from ..operations.array_values import Span, to_index
 from ..operations.arrays import compare_arrays, invert_mask

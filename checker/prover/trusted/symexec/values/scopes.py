@@ -18,12 +18,13 @@ from dataclasses import dataclass
 from types import FunctionType
 from typing import Any, NamedTuple
 
+from precede.checker.core.code.source import Definition
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..introspection.classes import own_method
 from ..introspection.definitions import find_definition
-from ..introspection.names import Definition, assigned_names, mentioned_names
+from ..introspection.names import assigned_names, mentioned_names
 from .representation import Branch, SymCollection, Transient, Value
 from .sites import Site, find_ancestors, find_sites
 
