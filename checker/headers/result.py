@@ -19,7 +19,6 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.property_records import MINIMALITY
 from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.core.trace.values import encode, format_record
-from precede.checker.prover.notation.prose import reword
 from precede.checker.render.report import describe_bounds, describe_proof_scope, describe_uncompared, format_table
 from precede.checker.support.formats import MINIMAL_HEADER
 from precede.checker.support.progress import counted, join_with_and
@@ -238,7 +237,7 @@ class HeaderResult(JobResult):
             scope = "" if self._is_removal_proved else ', if only those go that are "never needed"'
             proved = ", ".join(self.proved) + describe_uncompared(self.uncompared)
             yield f"  proved for {describe_proof_scope(self.bounds)}{scope}: {proved}"
-            yield from (f"    assumed: {reword(hypothesis)}" for hypothesis in self.hypotheses)
+            yield from (f"    assumed: {hypothesis}" for hypothesis in self.hypotheses)
         if self.why_unproved:
             yield f"  not proved{' for all of them' if self.proved else ''}: {self.why_unproved}"
         if self.verbose or not self._is_removal_proved:

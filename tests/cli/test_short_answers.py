@@ -10,8 +10,7 @@ import pytest
 
 from precede import check, minimal, prove
 from precede.checker.cli import run
-from precede.checker.prover.invariants.report import _format_conjuncts
-from precede.checker.prover.notation.prose import HAS_EVERY_KEY, reword
+from precede.checker.prover.invariants.report import HAS_EVERY_KEY, _format_conjuncts
 from precede.checker.prover.trusted.theories.theory import SYSTEM
 from tests.common.support.java import CAN_RUN_TLC, NO_JAVA
 from tests.common.support.manuals import extract_files
@@ -98,25 +97,22 @@ def test_a_proof_takes_twelve_lines(tmp_path):
     assert theorem.proved and len(theorem.lines()) == 12
     assert "a packet that stays ready" in theorem and "copy" not in str(theorem).partition("\n")[2]
     left_out = [one["text"] for one in theorem.invariant if one["text"] not in theorem]
-    assert left_out == ["it is always so that state has k", "it is always so that control has k"]
+    assert left_out == ["state always has k", "control always has k"]
+    assert "a packet that stays ready" in theorem.hypotheses[0]
     theorem.result.verbose = True
-    assert all(text in str(theorem.result) for text in map(reword, (*left_out, *theorem.on_paper)))
+    assert all(text in str(theorem.result) for text in (*left_out, *theorem.on_paper))
 
 
-@pytest.mark.parametrize(("sentence", "plain"), [
-    ("V[k] is the count of earlier or present messages of k",
-     "V[k] is the count of earlier messages of k, counting the packet's own message too"),
-    ("S has t only if k.t is earlier or present", "S has t only if k.t is earlier or the packet's own message"),
-    ("where k is d: it is never so that M has (k, d)", "where k is d: M never has (k, d)"),
-    ("it is always so that ready", "ready is always true"),
-    ("copy[k] is required on this copy", "copy[k] is required on this packet"),
-    ("it is always so that M has (k, d)", None),
-    ("if k is not d, then vc of k has k", None),
-    ("if k is not d, then B of d has k.t", "if k is not d, then B of d has k.t"),
-    ("unless k is this process: it is always so that M[k] has d", None),
+@pytest.mark.parametrize(("sentence", "is_left_out"), [
+    ("where k is d: M never has (k, d)", False),
+    ("ready is always true", False),
+    ("M always has (k, d)", True),
+    ("if k is not d, then vc of k has k", True),
+    ("if k is not d, then B of d has k.t", False),
+    ("unless k is this process: M[k] always has d", True),
 ])  # fmt: skip
-def test_a_conjunct_is_printed_in_plain_words_or_left_out(sentence, plain):
-    assert (None if HAS_EVERY_KEY.fullmatch(sentence) else reword(sentence)) == plain
+def test_only_a_conjunct_about_the_keys_of_a_dict_is_left_out(sentence, is_left_out):
+    assert bool(HAS_EVERY_KEY.fullmatch(sentence)) == is_left_out
 
 
 @pytest.mark.parametrize(("text", "legends"), [
@@ -134,6 +130,6 @@ def test_minimal_opens_with_what_can_go(tmp_path):
     lines = str(result).splitlines()
     assert lines[0] == "control[receiver] can go; assuming no duplicates or losses"
     assert (len(lines), result.exit_code) == (11, 12)
-    assert "violated" not in str(result) and all(reword(text) in str(result) for text in result.hypotheses)
+    assert "violated" not in str(result) and all(text in str(result) for text in result.hypotheses)
     result.verbose = True
     assert str(result).count("CausalOrder is violated after") == 2

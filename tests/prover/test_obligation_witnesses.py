@@ -154,7 +154,7 @@ WITNESSES = {
         ],
         "ONE_SIGNAL": [ghost(models.RepeatsSignal, given.TWO_PACKETS_EACH, given.SILENT_BEFORE_SEND)],
         "smt.FALSE, text": [ghost(models.AwaitsLaterSignal, DELIVERY, given.COPY_IS_THIRD, **QUEUE)],
-        "the oldest copy": [ghost(models.RefusesWithToken, DELIVERY, NO_PAST)],
+        "the oldest packet": [ghost(models.RefusesWithToken, DELIVERY, NO_PAST)],
         "EARLIER_TAKEN": [ghost(models.Refuses, DELIVERY, NO_PAST)],
         "conserved": [
             ghost(models.CopiesToken, given.ONE_TOKEN, NO_PAST),
@@ -209,7 +209,7 @@ WITNESSES = {
             network(models.RefusesSignal, DELIVERY, UNBUFFERED, **QUEUE),
             network(models.RefusesReminder, DELIVERY, given.REMINDED),
         ],
-        "a copy never waits": [network(models.RelayRefuses, DELIVERY, given.RELAYING)],
+        "a packet never waits": [network(models.RelayRefuses, DELIVERY, given.RELAYING)],
         "is received": [network(models.Refuses, DELIVERY, UNBUFFERED)],
         "at_receiver": [
             network(models.Hoards, DELIVERY, BUFFERED),
@@ -219,7 +219,7 @@ WITNESSES = {
         "each internal step": [network(models.Spins, DELIVERY, BUFFERED)],
     },
     "network/crash_conditions": {
-        "a copy never waits": [
+        "a packet never waits": [
             network(
                 models.RefusesSecondCopy,
                 DELIVERY,

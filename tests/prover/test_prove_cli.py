@@ -54,7 +54,7 @@ def test_vector_clocks_are_proved_with_a_readable_invariant(prove):
     assert (found["verdict"], found["exit_code"], len(found["properties"])) == ("proved", 0, 3)
     assert [fact["text"] for fact in found["invariant"]] == [
         "V[k] is the count of known messages of k",
-        "control[k] is the count of earlier or present messages of k",
+        "control[k] is the count of earlier messages of k (counting the packet's own too)",
     ]
     assert found["values"] > 3000 and found["explored"] > 50
 

@@ -26,13 +26,14 @@ from precede.checker.render.report import (
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, append_restrictions
 from ..long_runs.result import LongRuns
-from ..notation.prose import HAS_EVERY_KEY, reword
 from ..trusted.assumptions import GENERAL_HYPOTHESES
 from ..trusted.symexec.translation.model_interface import CONTROL, SIGNAL, STATE
 from ..trusted.theories.theory import LIVENESS, REQUIRED, SYSTEM, Conjunct
 from .findings import ProofFindings
 from .rule.result import RuleResult
 
+HAS_EVERY_KEY = re.compile(r".+ always has (?:\w+|\([\w, ]+\))|(?:if k is not d, then )?\S+ of [kd] has [kd]")
+"""A conjunct that only says which keys a dict has from the start. The proof needs it, but it tells a reader nothing."""
 HEADINGS = {
     STATE: 'at every process ("known" messages are those in its causal past)',
     CONTROL: 'on every packet ("earlier" messages are those in the causal past of its send)',
@@ -148,12 +149,12 @@ def _format_conjuncts(title: str, conjuncts: Sequence[Conjunct], notes: dict[str
         return
     yield f"\n{title} (k and d are any processes{_explain_symbols(LEGEND, [one.text for one in conjuncts])})"
     for holder, heading in HEADINGS.items():
-        texts = [f"    {reword(conjunct.text)}" for conjunct in conjuncts if conjunct.holder == holder]
+        texts = [f"    {conjunct.text}" for conjunct in conjuncts if conjunct.holder == holder]
         if texts:
             yield from (f"  {heading.format(_explain_symbols(SYSTEM_LEGEND, texts))}", *texts)
     for term, note in (notes | COMMON_NOTES).items():  # a term is explained only if it has been printed
         if any(term in conjunct.text for conjunct in conjuncts):
-            yield f"  {reword(note)}"
+            yield f"  {note}"
 
 
 def _explain_symbols(legend: dict[str, str], texts: list[str]) -> str:
@@ -236,8 +237,9 @@ def _format_choices(outcome: ProofFindings) -> Iterator[str]:
 
 def _format_property_table(outcome: ProofFindings) -> list[Text]:
     reasons = {name: outcome.why_unproved(name) for name in outcome.names if name not in outcome.violated}
-    reasons |= dict.fromkeys(outcome.only_for_copies, "of copies; signals are skipped, as it cannot be applied to them")
-    return format_table([name, verdict, reword(reasons.get(name) or "")] for name, verdict in outcome.verdicts.items())
+    for name in outcome.only_for_copies:
+        reasons[name] = "of packets; signals are skipped, as it cannot be applied to them"
+    return format_table([name, verdict, reasons.get(name) or ""] for name, verdict in outcome.verdicts.items())
 
 
 def list_restrictions(outcome: ProofFindings) -> list[str]:
@@ -251,7 +253,7 @@ def list_restrictions(outcome: ProofFindings) -> list[str]:
 def _format_hypotheses(outcome: ProofFindings) -> Iterator[str]:
     live = " and ".join(name for name in LIVENESS if name in outcome.proved)
     for text in outcome.hypotheses:
-        yield f"  assumed{'' if text in GENERAL_HYPOTHESES else f' for {live}'}: {reword(text)}"
+        yield f"  assumed{'' if text in GENERAL_HYPOTHESES else f' for {live}'}: {text}"
 
 
 def _format_trusted_base(outcome: ProofFindings) -> Iterator[str]:
@@ -272,7 +274,7 @@ def _format_trusted_base(outcome: ProofFindings) -> Iterator[str]:
         if count:
             runs = f"runs of {bounds.processes} processes with at most {counted(sends, 'send')}"
             yield f"  checked without Z3: the invariant holds of all {count:,} {what} in {runs}"
-    yield f"  not mechanised: {'; '.join(reword(text) for text in outcome.on_paper if text not in outcome.hypotheses)}"
+    yield f"  not mechanised: {'; '.join(text for text in outcome.on_paper if text not in outcome.hypotheses)}"
 
 
 def _format_long_runs(outcome: ProofFindings) -> Iterator[str]:
@@ -298,7 +300,7 @@ def _format_advice(outcome: ProofFindings, verbose: bool, rule: RuleResult | Non
     if outcome.lost:
         yield "\ncandidates for the invariant that held in the sampled runs, and could not be proved"
         for conjunct, step in list(outcome.lost.items())[:MAX_LOST_SHOWN]:
-            yield f"  lost at {step.where}: {reword(conjunct.text)}"
+            yield f"  lost at {step.where}: {conjunct.text}"
         if len(outcome.lost) > MAX_LOST_SHOWN:
             yield f"  and {len(outcome.lost) - MAX_LOST_SHOWN} more, which --json lists"
     if outcome.failure:

@@ -37,7 +37,6 @@ from ..long_runs import run_long
 from ..long_runs.background import BackgroundRuns
 from ..long_runs.result import LongRuns
 from ..long_runs.workloads import plan_short_workloads
-from ..notation.prose import reword
 from ..trusted.symexec.errors import UnprovableProperty
 from .base.sampling import Samples
 from .outcome import Outcome
@@ -86,7 +85,7 @@ class Searches:
 
     def report_progress(self, text: str) -> None:
         """Show progress, and enforce the time limit."""
-        self.on_text(reword(text))
+        self.on_text(text)
         self.seconds_left()
 
     def seconds_left(self) -> float | None:

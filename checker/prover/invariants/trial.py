@@ -52,7 +52,7 @@ from .searches import Searches, with_bounds
 NEED_TERMINATION = (DELIVERY.name, AGREEMENT.name, NO_NEEDLESS_DELAY.name)
 """The properties that are false of a model whose call does not return."""
 NOT_FOR_SIGNALS = (
-    "proved of copies, but not of signals; to leave these out, begin with `if isinstance(packet, Signal): return True`"
+    "proved of packets, but not of signals; to leave these out, begin with `if isinstance(packet, Signal): return True`"
 )
 FALSE_INVARIANT = f"the invariant that Z3 proved is false in a run; {INTERNAL_ERROR}"
 
@@ -159,7 +159,7 @@ class StrategyTrial:
 
         properties = [
             UserProperty("the invariant of states", "state", frozenset({"process", "state", "past"}), holds_of_state),
-            UserProperty("the invariant of copies", "packet", frozenset({"packet", "past"}), holds_of_copy),
+            UserProperty("the invariant of packets", "packet", frozenset({"packet", "past"}), holds_of_copy),
         ]
         problem = strategy.problem
         if problem.bounds.sends > self.problem.bounds.sends:  # the bound was lowered after the strategy was made

@@ -55,7 +55,7 @@ OF_A_PAST = {
 }  # fmt: skip
 """The functions of a causal past, whose symbols are named "known of state", "known of control" and so on."""
 COUNTERS = {
-    "packets": ("packets", "q, d", "the number of copies and signals that q has transmitted to d"),
+    "packets": ("packets", "q, d", "the number of packets and signals that q has transmitted to d"),
     "known": OF_A_PAST["known"],
     "messages": ("messages", "", "the number of messages that all processes have sent"),
     "addressed": ("addressed", "d", "the number of messages that have been sent to d"),
@@ -76,8 +76,8 @@ OF_THE_RUN = {
     "known": OF_A_PAST["known"],
     "sent": ("sent", "k, t, d", "k has sent k.t, and it is addressed to d"),
     "delivered": ("delivered", "k, t, d", "k.t is addressed to d and is in its causal past, so d has delivered it"),
-    "transmitted": ("transmitted", "k, t, d", "a copy of k.t has left for d"),
-    "arrived": ("arrived", "k, t, d", "d has received a copy of k.t"),
+    "transmitted": ("transmitted", "k, t, d", "a packet of k.t has left for d"),
+    "arrived": ("arrived", "k, t, d", "d has received a packet of k.t"),
     "transmitter": ("transmitter", "k, t, d", "the process that transmits k.t to d"),
     "older": ("older", "k, t, q, u, d", "both k.t and q.u have left for d, in this order"),
     "left": ("left", "k, t, d, r", "r has transmitted k.t to d"),

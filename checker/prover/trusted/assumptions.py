@@ -22,15 +22,15 @@ SHALLOW_RECURSION = "no call handles so many buffered messages that it reaches P
 SMALL_LENGTHS = "no __len__ returns more than sys.maxsize"
 GENERAL_HYPOTHESES = (TERMINATION_HYPOTHESIS, NO_OVERFLOW, SHALLOW_RECURSION, SMALL_LENGTHS)
 """The hypotheses on which every property relies. Fairness matters only to liveness."""
-FAIR_RECEIPTS = "a copy that stays ready is received in the end (weak fairness)"
+FAIR_RECEIPTS = "a packet that stays ready is received in the end (weak fairness)"
 FAIR_STEPS = "finitely many messages are sent, and a step that stays possible is taken in the end (weak fairness)"
 """The hypothesis of liveness: for a model that delivers each packet as it receives it, and for any other."""
 
-FIFO_LEMMA = "an older copy of a channel waits for no more than a younger one, so FIFO channels deliver in order"
+FIFO_LEMMA = "an older packet of a channel waits for no more than a younger one, so FIFO channels deliver in order"
 """For a model that keeps an order weaker than causal order, and leaves the order of one sender to the channel."""
 
-AT_SEND_LEMMA = "a copy that its sender receives within the send behaves like one that it receives just after it"
+AT_SEND_LEMMA = "a packet that its sender receives within the send behaves like one that it receives just after it"
 """For `--self at-send`, whose runs on unordered channels are thus among those of `--self network`."""
 
-DELTA_LEMMA = "on a FIFO channel, the receiver rebuilds from the copies what the sender would rebuild from them"
+DELTA_LEMMA = "on a FIFO channel, the receiver rebuilds from the packets what the sender would rebuild from them"
 """For a model that transmits only the differences from its previous packet on a channel."""

@@ -23,7 +23,7 @@ from ...trusted.smt.terms import BOOL, INT, PROCESS, Term
 from ...trusted.theories.components import Component
 from ...trusted.theories.theory import Conjunct
 from . import templates
-from .templates import Template
+from .templates import Template, describe_constant
 
 MARGIN = 20
 """How far from its sampled value a number without a bound is taken to range, so that the gain of a bound is finite."""
@@ -231,7 +231,8 @@ class CandidateGenerator:
             least = np.where(self.points.evaluate(when) > 0, value, -np.inf)
             yield _Comparison(smt.implies(when, smt.le(term, stored)), f"{name} is at least {words}", low=least)
         elif term.op == "const" and stored.sort == BOOL:  # the component is always true, or always false
-            yield _Comparison(stored if term.data else smt.not_(stored), f"it is {words} so that {name}", value, value)
+            text = describe_constant(self.component, term.data)
+            yield _Comparison(stored if term.data else smt.not_(stored), text, value, value)
         elif stored.sort == BOOL:
             yield _Comparison(smt.eq(stored, term), f"{name} exactly if {words}", value, value)
             yield _Comparison(smt.implies(stored, term), f"{name} only if {words}", high=value)

@@ -23,7 +23,7 @@ from ...trusted.symexec.translation.model_interface import CONTROL, ME, SENDER, 
 from ...trusted.theories.base.axioms import CLOCK, COPY_PAST, COUNT_TO, LATEST, STATE_PAST, SymbolicPast, maximum
 from ...trusted.theories.components import Component, find_components
 from ...trusted.theories.theory import Conjunct
-from .templates import PASTS, Template
+from .templates import EARLIER_OR_OWN, PASTS, Template
 
 MEASURES: dict[str, Callable[..., Term]] = {
     "the count of {known} messages of {k}": lambda k, t, d: t,
@@ -115,11 +115,11 @@ def _growths_on_copy(component: Component, measure: str, load: str) -> Iterator[
     axes = component.axes(PROCESS)
     # The measure is about messages from k to d. With only one process index, d is the copy's own destination.
     pairs = permutations(axes, 2) if len(axes) > 1 else ((k, TO) for k in axes)
-    for (k, d), (known, past) in product(pairs, PASTS[CONTROL].items()):
+    for (k, d), (words, past) in product(pairs, PASTS[CONTROL].items()):
         counts = (past.known(k), _known_at_last_send(COPY_PAST, SENDER, TO, k, load))
         now, before = (MEASURES[measure](k, count, d) for count in counts)
-        text = measure.format(known=known, k=axes[k], d=component.processes[d])
-        yield k, _Growth(now, before, text, "the last copy on the channel")
+        text = measure.format(known=words.adjective, k=axes[k], d=component.processes[d]) + words.aside
+        yield k, _Growth(now, before, text, "the last packet on the channel")
 
 
 def _current_value_template(component: Component, growth: _Growth) -> Template | None:
@@ -207,8 +207,8 @@ def _receiver_templates(component: Component, measure: str, load: str) -> Iterat
     for sender, k, *rest in _channel_indices(component) if component.symbol.sort == INT else ():
         d = rest[0] if rest else ME
         rebuilt = MEASURES[measure](k, _known_at_last_send(STATE_PAST, sender, ME, k, load), d)
-        value = measure.format(known="earlier or present", k=names[k], d=names[d])
-        text = f"is {value} for the last delivered message of {names[sender]}"
+        value = measure.format(known=EARLIER_OR_OWN.adjective, k=names[k], d=names[d])
+        text = f"is {value} for the last delivered message of {names[sender]}{EARLIER_OR_OWN.aside}"
         yield _quantify(component, and_(component.present, not_(eq(sender, ME))), eq(component.value, rebuilt), text)
 
 

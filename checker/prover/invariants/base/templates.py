@@ -5,7 +5,7 @@ In the guess "V[k] is the count of known messages of k", the stored value V[k] i
 tries them on sampled states. To teach the prover a new meaning, add a template; a wrong one cannot give a wrong proof.
 
 A past has the first `known(k)` messages of k. Of these, d is known to know the first `seen(k, d)`, some message follows
-the first `followed(k)`, and one to d the first `covered(k, d)`. In (word, past), `word` is its adjective in `PASTS`.
+the first `followed(k)`, and one to d the first `covered(k, d)`. `PASTS` has the wording of each past.
 """
 
 from __future__ import annotations
@@ -33,12 +33,20 @@ from ...trusted.theories.base.axioms import (
 from ...trusted.theories.components import Component
 from ...trusted.theories.theory import REQUIRED
 
-PASTS = {
-    STATE: {"known": STATE_PAST},
-    CONTROL: {"earlier": COPY_PAST, "earlier or present": COPY_PAST.after_send(SENDER)},
-}
-"""The causal pasts that a component may describe, by the adjective that is printed for their messages: a process's past
-("known"), and the sender's past without ("earlier") or with ("earlier or present") the copy's own message."""
+
+class PastWords(NamedTuple):
+    """The wording of a causal past, as in "the latest ADJECTIVE message of k ASIDE" and "k.t is PREDICATE"."""
+
+    adjective: str
+    predicate: str
+    aside: str = ""
+
+
+KNOWN, EARLIER = PastWords("known", "known"), PastWords("earlier", "earlier")
+EARLIER_OR_OWN = PastWords("earlier", "earlier or the packet's own message", " (counting the packet's own too)")
+PASTS = {STATE: {KNOWN: STATE_PAST}, CONTROL: {EARLIER: COPY_PAST, EARLIER_OR_OWN: COPY_PAST.after_send(SENDER)}}
+"""The causal pasts that a component may describe, by their wording: a process's past, and the sender's past without or
+with the copy's own message."""
 
 
 class Template(NamedTuple):
@@ -51,7 +59,15 @@ class Template(NamedTuple):
 
 def _own_past(component: Component) -> tuple[str, SymbolicPast]:
     """Return the causal past of the component's holder, with its adjective. A copy's excludes its own message."""
-    return next(iter(PASTS[component.holder].items()))
+    words, past = next(iter(PASTS[component.holder].items()))
+    return words.adjective, past
+
+
+def describe_constant(component: Component, value: bool) -> str:
+    """Return the statement that a Boolean component has this value: "ready is always true", or "M never has k"."""
+    adverb = "always" if value else "never"
+    collection, has, key = component.text.partition(" has ")
+    return f"{collection} {adverb} has {key}" if has else f"{component.text} is {adverb} true"
 
 
 def case_splits(component: Component) -> Iterator[Template]:
@@ -72,18 +88,19 @@ def integer_templates(component: Component, load: str) -> Iterator[Template]:
     yield Template(smt.ZERO, "0")
     pasts, groups = PASTS[component.holder].items(), component.axes(smt.GROUP).items()
     # Counters per group.
-    for (g, g_name), (word, past), (k, k_name) in product(groups, pasts, component.processes.items()):
-        yield Template(COUNT_IN(k, past.known(k), g), f"the count of {word} messages of {k_name} in the group {g_name}")
-        text = f"the number of the latest {word} message of {k_name} in the group {g_name}"
-        yield Template(LATEST_IN(k, past.known(k), g), text)
+    for (g, g_name), (words, past), (k, k_name) in product(groups, pasts, component.processes.items()):
+        which = f"of {k_name} in the group {g_name}{words.aside}"
+        yield Template(COUNT_IN(k, past.known(k), g), f"the count of {words.adjective} messages {which}")
+        yield Template(LATEST_IN(k, past.known(k), g), f"the number of the latest {words.adjective} message {which}")
     # Counters per sender, as in a vector clock.
-    for (word, past), (k, k_name) in product(pasts, component.processes.items()):
-        yield Template(past.known(k), f"the count of {word} messages of {k_name}")
+    for (words, past), (k, k_name) in product(pasts, component.processes.items()):
+        yield Template(past.known(k), f"the count of {words.adjective} messages of {k_name}{words.aside}")
     # Counters per channel. If every message is a broadcast, they equal those per sender.
-    for (word, past), ((k, k_name), (d, d_name)) in product(pasts, permutations(component.processes.items(), 2)):
+    for (words, past), ((k, k_name), (d, d_name)) in product(pasts, permutations(component.processes.items(), 2)):
         if load != "broadcast":
-            yield Template(past.latest(k, d), f"the number of the latest {word} message of {k_name} to {d_name}")
-            yield Template(COUNT_TO(k, past.known(k), d), f"the count of {word} messages of {k_name} to {d_name}")
+            which = f"of {k_name} to {d_name}{words.aside}"
+            yield Template(past.latest(k, d), f"the number of the latest {words.adjective} message {which}")
+            yield Template(COUNT_TO(k, past.known(k), d), f"the count of {words.adjective} messages {which}")
     # What the holder knows about the knowledge of others, as in a matrix clock.
     word, past = _own_past(component)
     for (k, k_name), (d, d_name) in permutations(component.processes.items(), 2):
@@ -165,9 +182,9 @@ def _group_templates(component: Component) -> Iterator[Template]:
         has_two_members = exists([p, q], and_(MEMBER(g, p), MEMBER(g, q), not_(eq(p, q))))
         yield Template(has_two_members, f"the group {g_name} has two members or more")
         yield Template(exists([p], MEMBER(g, p)), f"the group {g_name} has a member")
-        for word, past in PASTS[component.holder].items():
+        for words, past in PASTS[component.holder].items():
             has_message = exists([p], le(smt.ONE, LATEST_IN(p, past.known(p), g)))
-            yield Template(has_message, f"some {word} message is in the group {g_name}")
+            yield Template(has_message, f"some {words.adjective} message{words.aside} is in the group {g_name}")
 
 
 def _exact_counts(component: Component, load: str) -> Iterator[Template]:
@@ -205,9 +222,9 @@ def _indexed_messages(component: Component) -> list[_NamedMessage]:
 def _message_templates(component: Component, messages: Sequence[_NamedMessage]) -> Iterator[Template]:
     """Yield statements about each of the messages, and then about each pair."""
     for k, t, message_name in messages:
-        for word, past in PASTS[component.holder].items():
+        for words, past in PASTS[component.holder].items():
             is_last = and_(past.has(k, t), smt.lt(past.followed(k), t))
-            yield Template(is_last, f"{message_name} is {word}, and no {word} message follows it")
+            yield Template(is_last, f"{message_name} is {words.predicate}, and no such message follows it")
         for d, d_name in component.processes.items():
             if d is not k:
                 yield from destination_templates(component, k, t, d, message_name, d_name)
@@ -242,8 +259,9 @@ def destination_templates(
     word, past = _own_past(component)
     is_in_past_for_d = and_(past.has(k, t), DEST(k, t, d))
     yield Template(is_in_past_for_d, f"{message_name} is {word} and goes to {d_name}")
-    for other_word, other in list(PASTS[component.holder].items())[1:]:  # a copy has a second past, with its message
-        yield Template(and_(other.has(k, t), DEST(k, t, d)), f"{message_name} is {other_word} and goes to {d_name}")
+    for words, other in list(PASTS[component.holder].items())[1:]:  # a copy has a second past, with its message
+        text = f"{message_name} is {words.predicate} and goes to {d_name}"
+        yield Template(and_(other.has(k, t), DEST(k, t, d)), text)
     yield Template(and_(DEST(k, t, d), le(t, past.seen(k, d))), f"{message_name} is known to be delivered at {d_name}")
     text = f"{message_name} is {word}, goes to {d_name}, and is not known to be delivered there"
     yield Template(past.pending(k, t, d), text)
@@ -252,6 +270,6 @@ def destination_templates(
         # A destination d of the copy's message learns what is required for it from its own copy. So `required_on_copy`
         # leaves out the other destinations, and the second variant leaves out all of them.
         required_by_third_party = and_(past.required(k, t, d), not_(DEST(SENDER, NUMBER, d)))
-        yield Template(required_on_copy(k, t, d), f"{message_name} is {REQUIRED} on this copy for {d_name}")
+        yield Template(required_on_copy(k, t, d), f"{message_name} is {REQUIRED} on this packet for {d_name}")
         text = f"{message_name} is {REQUIRED} for {d_name}, to which the message does not go"
         yield Template(required_by_third_party, text)

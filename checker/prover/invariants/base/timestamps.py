@@ -28,7 +28,7 @@ from . import templates
 from .candidates import CandidateGenerator, Dropped
 from .interpretations import CopyWithPast, StateWithPast, Table
 from .sampling import Samples
-from .templates import PASTS, Template
+from .templates import PASTS, PastWords, Template
 
 
 class StoredStamp(NamedTuple):
@@ -46,7 +46,9 @@ class Timestamps:
         self.stamp = timestamp_symbol(field.symbol)
         self.definition = definition
         self.on_copy = field.symbol(*(SENDER for _ in field.symbol.axes))
-        self.note = f"the timestamp of a message is {field.describe(['the sender'] * len(field.letters))} of its copies"
+        self.note = (
+            f"the timestamp of a message is {field.describe(['the sender'] * len(field.letters))} of its packets"
+        )
 
     def tabulate(self, samples: Iterable[Interpretation]) -> Table:
         """Read the timestamps from the copies among some samples of one run, by each message's sender and number."""
@@ -82,21 +84,23 @@ class Timestamps:
 
     def _order_templates(self, holder: str) -> Iterator[Conjunct]:
         """Yield "the timestamps of each sender rise", and their lower bounds."""
-        word, past = _whole_past(holder)
+        words, past = _whole_past(holder)
         rises = implies(and_(le(ONE, t), lt(t, u), le(u, past.known(k))), lt(self.stamp(k, t), self.stamp(k, u)))
-        yield Conjunct(holder, forall([k, t, u], rises), f"the timestamps of {word} messages of k rise")
+        text = f"the timestamps of {words.adjective} messages of k rise{words.aside}"
+        yield Conjunct(holder, forall([k, t, u], rises), text)
         for least in (ONE, ZERO):
             formula = forall([k, t], implies(past.has(k, t), le(least, self.stamp(k, t))))
-            yield Conjunct(holder, formula, f"the timestamps of {word} messages are at least {least.data}")
+            text = f"the timestamps of {words.adjective} messages{words.aside} are at least {least.data}"
+            yield Conjunct(holder, formula, text)
 
     def _clock_templates(self, component: Component) -> Iterator[Conjunct]:
         """Yield lower bounds of the process's clock: constants, and its own timestamps."""
         clock = component.symbol(*(ME for _ in component.symbol.axes))
         name = component.describe(["this process"] * len(component.letters))
         yield from (Conjunct(STATE, le(least, clock), f"{name} is at least {least.data}") for least in (ONE, ZERO))
-        for relation, words in ((le, "at least"), (lt, "above")):  # it may tick before or after a send
+        for relation, comparison in ((le, "at least"), (lt, "above")):  # it may tick before or after a send
             formula = forall([t], implies(STATE_PAST.has(ME, t), relation(self.stamp(ME, t), clock)))
-            yield Conjunct(STATE, formula, f"{name} is {words} each timestamp of this process")
+            yield Conjunct(STATE, formula, f"{name} is {comparison} each timestamp of this process")
 
     def _has_latest_templates(self, component: Component, copies: Sequence[Interpretation]) -> Iterator[Conjunct]:
         """Yield "the set on a copy names each sender's latest message".
@@ -132,26 +136,27 @@ class Timestamps:
         """Yield the timestamps that an integer may equal or be bounded by."""
         if component.holder == CONTROL:
             yield Template(self.stamp(SENDER, NUMBER), "the timestamp of the message")
-        for (word, past), (sender, name) in product(PASTS[component.holder].items(), component.processes.items()):
-            numbers = {f"the latest {word} message of {name}": past.known(sender)}
+        for (words, past), (sender, name) in product(PASTS[component.holder].items(), component.processes.items()):
+            latest = f"the latest {words.adjective} message of {name}"
+            numbers = {latest: past.known(sender)}
             for to, to_name in component.processes.items():
                 if load != "broadcast" and to is not sender:
-                    numbers[f"the latest {word} message of {name} to {to_name}"] = past.latest(sender, to)
+                    numbers[f"{latest} to {to_name}"] = past.latest(sender, to)
             for (message, number), default in product(numbers.items(), (0, -1)):
                 value = smt.ite(le(ONE, number), self.stamp(sender, number), smt.constant(default))
-                yield Template(value, f"the timestamp of {message}, or {default} without one")
+                yield Template(value, f"the timestamp of {message}{words.aside}, or {default} without one")
 
     def _entry_templates(self, component: Component, sender: Term, time: Term, load: str) -> Iterator[Template]:
         """Yield what the entries of a set may mean, each of which names a message by its `sender` and its `time`."""
         name = component.processes[sender]
         subject = f"{component.axes(INT)[time]} is the timestamp of"
-        for word, past in PASTS[component.holder].items():
+        for words, past in PASTS[component.holder].items():
             is_in_past = exists([t], and_(past.has(sender, t), eq(time, self.stamp(sender, t))))
-            yield Template(is_in_past, f"{subject} some {word} message of {name}")
-            count, latest = past.known(sender), f"{subject} the latest {word} message of {name}"
+            yield Template(is_in_past, f"{subject} some {words.adjective} message of {name}{words.aside}")
+            count, latest = past.known(sender), f"{subject} the latest {words.adjective} message of {name}{words.aside}"
             is_latest = and_(le(ONE, count), eq(time, self.stamp(sender, count)))
             yield Template(is_latest, latest)
-            yield Template(and_(is_latest, lt(past.followed(sender), count)), f"{latest}, which no {word} one follows")
+            yield Template(and_(is_latest, lt(past.followed(sender), count)), f"{latest}, which no such one follows")
         for to, to_name in component.processes.items():
             if load != "broadcast" and to is not sender:
                 for term, text, _ in templates.destination_templates(component, sender, t, to, "that", to_name):
@@ -208,8 +213,8 @@ def find_timestamps(theory: Theory, components: Sequence[Component], samples: Sa
     return None
 
 
-def _whole_past(holder: str) -> tuple[str, SymbolicPast]:
-    """Return the causal past of a state, or of a copy with its own message, and the adjective for its messages."""
+def _whole_past(holder: str) -> tuple[PastWords, SymbolicPast]:
+    """Return the causal past of a state, or of a copy with its own message, and its wording."""
     return list(PASTS[holder].items())[-1]
 
 

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from ...notation.prose import reword
 from ...trusted.symexec.errors import CHECK_COVERS
 from ...trusted.theories.theory import Condition
 from .source_lines import SourceLine
@@ -23,7 +22,7 @@ class Failure:
     def lines(self) -> Iterator[str]:
         """Yield the part of the report."""
         yield f"\nthe induction fails at {self.condition.where}"
-        yield f"  to show{' after the step' if self.condition.preserves else ''}: {reword(self.condition.text)}"
+        yield f"  to show{' after the step' if self.condition.preserves else ''}: {self.condition.text}"
         if self.statement:
             yield f"  {self.statement.where}: {self.statement.code}"
         if self.state:
@@ -57,7 +56,7 @@ class Remedy:
 
     def lines(self) -> Iterator[str]:
         """Yield the part of the report. Code is not indented, so that it can be pasted."""
-        yield f"\n{'not covered' if self.is_limit else 'next'}: {reword(self.text)}"
+        yield f"\n{'not covered' if self.is_limit else 'next'}: {self.text}"
         if self.statement:
             yield f"  {self.statement.where}: {self.statement.code}"
         if self.is_limit and self.kind == "rewrite" and not self.direct_model:

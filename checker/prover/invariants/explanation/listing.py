@@ -12,7 +12,6 @@ from precede.checker.render.text import prefers_ascii
 from precede.checker.render.tikz import escape_tex
 from precede.checker.support.progress import counted
 from ...notation.latex import break_lines, to_latex
-from ...notation.prose import reword
 from ...notation.text import IN_ASCII, abbreviate, format_formula
 from ...notation.vocabulary import Definition
 from ...trusted.smt import terms as smt
@@ -91,8 +90,8 @@ class Listing:
                 yield f"    ({next(numbers)}) {one.formula.translate(IN_ASCII) if prefers_ascii() else one.formula}"
         if self.definitions or self.notes:
             yield "  where"
-        yield from (f"    {one.head}: {reword(one.meaning)}" for one in self.definitions)
-        yield from (f"    {reword(note)}" for note in self.notes)
+        yield from (f"    {one.head}: {one.meaning}" for one in self.definitions)
+        yield from (f"    {note}" for note in self.notes)
         yield "\nthe same in LaTeX, with \\usepackage{amsmath}\n"
         yield from self._format_latex()
 
@@ -149,7 +148,7 @@ def list_invariant(invariant: Sequence[Conjunct], induction: Induction, removed:
 
 def _format_prose(text: str) -> str:
     """Return a sentence as LaTeX, with its one-letter variables in math mode."""
-    parts = VARIABLE_IN_PROSE.split(reword(text))  # prose and variables alternate
+    parts = VARIABLE_IN_PROSE.split(text)  # prose and variables alternate
     latex = "".join(f"${to_latex(part)}$" if index % 2 else escape_tex(part) for index, part in enumerate(parts))
     return PROTECTED_PUNCTUATION.sub(r"\1", latex)
 

@@ -27,7 +27,7 @@ from ...trusted.theories.ghost_counters.axioms import (
     Numbering,
     Snapshot,
 )
-from ..base.templates import Template, prefix_templates
+from ..base.templates import Template, describe_constant, prefix_templates
 
 PACKET = "packet"
 """A term in the texts of the templates, which the report explains in a footnote."""
@@ -47,7 +47,7 @@ def entry_templates(component: Component) -> Iterator[list[Template]]:
         yield list(_delivered_set_templates(component, number, t_name))
         own = and_(within(number, NOW.sent(ME)), *(eq(a, ME) for a in component.axes(PROCESS)))
         yield [
-            Template(not_(stored), f"it is never so that {name}"),
+            Template(not_(stored), describe_constant(component, False)),
             Template(implies(stored, own), f"{name} only if that is {message_text}, which is sent"),
         ]
     elif stored.sort == INT:  # it may say where ME.t stands among all messages, or name the one just before it
@@ -157,8 +157,8 @@ class ComponentTemplates:
             for a, a_name in self.component.processes.items():
                 yield Template(eq(stored, a), f"{name} is {a_name}")
         elif stored.sort == smt.BOOL:
-            yield Template(not_(stored), f"it is never so that {name}")
-            yield Template(stored, f"it is always so that {name}")
+            yield Template(not_(stored), describe_constant(self.component, False))
+            yield Template(stored, describe_constant(self.component, True))
 
     def statements(self) -> Iterator[Template]:
         """Yield bounds on a number, and statements that relate it to deliveries."""

@@ -41,7 +41,7 @@ from .sampling import sample_protocol
 
 OWN, REBUILT, SENT = f"{STATE}.state", f"{STATE}.rebuilt_by", f"{CONTROL}.sent"
 """The paths of the model's own state, of the values that its receivers decode, and of the transmitted differences."""
-NOTE = "control.rebuilt is what the receiver makes of control.sent; rebuilt_by[d] is that value of the last copy to d"
+NOTE = "control.rebuilt is what the receiver makes of control.sent; rebuilt_by[d] is that value of the last packet to d"
 
 
 def extend_problem(
@@ -119,7 +119,7 @@ def _guess_agreement(protocol: SymbolicProtocol, component: Component, rebuilt: 
     axes = component.symbol.axes
     is_current = smt.eq(component.value, rebuilt.symbol(TO, *axes))
     rebuilt_text = rebuilt.describe(["e", *component.letters])
-    text = f"{rebuilt_text} is {component.text}, unless the next copy to e would carry that item"
+    text = f"{rebuilt_text} is {component.text}, unless the next packet to e would carry that item"
     for is_carried in _would_transmit(protocol, axes):
         yield Conjunct(STATE, smt.forall([TO, *axes], smt.or_(smt.eq(TO, ME), is_carried, is_current)), text)
 

@@ -186,6 +186,6 @@ def key_equality_family(protocol: SymbolicProtocol, relation: Relation) -> Famil
         owner, sender, number = key[0], key[relation.message], key[relation.message + 1]
         for component, x in product(find_components(protocol.control, CONTROL, CONTROL), key):
             if not component.symbol.takes and component.symbol.sort == x.sort:
-                text = f"{format_term(x)} is {component.text} of that copy"
+                text = f"{format_term(x)} is {component.text} of that packet"
                 atoms.append(Atom(eq(global_symbol(component.symbol)(sender, number, owner), x), text))
     return Family(key, Pattern(relation, key).exists().at_cost(0), atoms, size=1)

@@ -121,7 +121,7 @@ def _in_transit_atoms() -> Iterator[Atom]:
     number, anybody = smt.fresh(INT), smt.fresh(PROCESS)
     for to, words in ((d, " to {d}"), (anybody, "")):
         in_transit = exists([number, anybody], and_(TRANSMITTED(k, number, to), not_(ARRIVED(k, number, to))))
-        yield Atom(in_transit, "a copy is in transit from {k}" + words, cost=1.6)
+        yield Atom(in_transit, "a packet is in transit from {k}" + words, cost=1.6)
 
 
 def _knowledge_family(copy_atoms: list[Atom], process_atoms: list[Atom]) -> Family:

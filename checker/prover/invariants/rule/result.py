@@ -10,7 +10,6 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.render.report import describe_proof_scope
 from precede.checker.support.progress import counted
 from ...long_runs.result import RunSize
-from ...notation.prose import reword
 
 if TYPE_CHECKING:
     from ..findings import ProofFindings
@@ -64,14 +63,14 @@ class RuleResult:
     def describe_proof(self) -> Iterator[str]:
         """Yield the lines that say what is proved."""
         if self.proof is None:
-            reason = reword(str(self.reason))
+            reason = str(self.reason)
             yield reason if reason.startswith(NOT_SEPARATED) else f"the delivery rule is not proved either: {reason}"
             return
         scope = describe_proof_scope(self.proof.question.bounds)
         yield f"the delivery rule is proved for {scope}: {', '.join(self.proof.proved)}"
         yield "  the rule is what `receive` does when no other packet waits"
         if self.reason:
-            yield f"  {reword(self.reason)}"
+            yield f"  {self.reason}"
 
     def describe_comparison(self) -> Iterator[str]:
         """Yield the lines that say what is only tested."""

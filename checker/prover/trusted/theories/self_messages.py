@@ -74,13 +74,13 @@ def _past_axioms(past: base.SymbolicPast) -> list[Term]:
 BASIC_INVARIANTS = {
     # This fails for a model that skips a destination. The others are those of network/axioms.py, with ALL_SENT as the
     # count of sends. Z3 proves all five of each model.
-    "a copy is transmitted in the send of its message": forall(
+    "a packet is transmitted in the send of its message": forall(
         [k, t, d], eq(TRANSMITTED(k, t, d), and_(le(t, ALL_SENT(k)), DEST(k, t, d)))),
     "a process knows only messages that are sent": forall(
         [q, k], and_(le(ZERO, KNOWN(q, k)), le(KNOWN(q, k), ALL_SENT(k)))),
     "a sender still knows the past of its message": forall([k, t, q], implies(within(t, ALL_SENT(k)), and_(
         le(ZERO, CLOCK(k, t, q)), ite(eq(q, k), eq(CLOCK(k, t, q), plus(t, -1)), le(CLOCK(k, t, q), KNOWN(k, q)))))),
-    "a copy that has arrived was transmitted": forall([k, t, d], implies(ARRIVED(k, t, d), TRANSMITTED(k, t, d))),
+    "a packet that has arrived was transmitted": forall([k, t, d], implies(ARRIVED(k, t, d), TRANSMITTED(k, t, d))),
     "a delivered message has arrived": forall([k, t, d], implies(delivered(k, t, d), ARRIVED(k, t, d))),
 }  # fmt: skip
 """In place of `network.basic_invariants`. By the first, Delivery needs no argument that a copy leaves its sender."""

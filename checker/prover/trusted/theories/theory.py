@@ -62,8 +62,8 @@ TIMELESS_SYMBOLS = frozenset({
 REQUIRED = "required"
 """The term, in the text of a conjunct, for what `SymbolicPast.required` defines. The report explains it."""
 LIVENESS = (DELIVERY.name, AGREEMENT.name)
-WAITS_LONG_ENOUGH = "a copy waits as long as causal order demands"
-WAITS_NO_LONGER = "a copy waits no longer than causal order demands"
+WAITS_LONG_ENOUGH = "a packet waits as long as causal order demands"
+WAITS_NO_LONGER = "a packet waits no longer than causal order demands"
 
 
 @dataclass(frozen=True)

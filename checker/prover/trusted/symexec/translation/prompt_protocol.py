@@ -38,7 +38,7 @@ from .protocol import translate_protocol
 
 # The descriptions of two obligations.
 FROM_OTHER_PROCESS = "the signal comes from another process"
-ONLY_PACKET_READY = "when a copy is received, no stored entry is ready beside it"
+ONLY_PACKET_READY = "when a packet is received, no stored entry is ready beside it"
 # Tests whose outcome follows from the assumptions: the sender is another process, no message is addressed to its own
 # sender, and a received message is addressed to its receiver. DEST(s, n, p) says that message n of s is addressed to p.
 _KNOWN_COMPARISONS = {

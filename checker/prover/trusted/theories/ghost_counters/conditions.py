@@ -211,7 +211,7 @@ class GhostConditions(Theory):
         if self.token and self.protocol.loops:
             oldest.extend(_name_next_own_messages(self.protocol))
         if self.token and not is_fifo:
-            yield self._call_condition(receive, oldest, receive.enabled, "the oldest copy does not wait")
+            yield self._call_condition(receive, oldest, receive.enabled, "the oldest packet does not wait")
             return
         for handler in (handler for handler in self.protocol.handlers if handler.name in ("receive", SIGNAL)):
             text = "the oldest packet in transit does not wait"

@@ -123,7 +123,7 @@ _BASIC_INVARIANTS = {
         le(smt.ZERO, CLOCK(k, t, q)), le(CLOCK(k, t, q), KNOWN(k, q)),
         implies(eq(q, k), eq(CLOCK(k, t, q), smt.plus(t, -1)))))),
     # The network invents no packets.
-    "a copy that has arrived was transmitted": forall([k, t, d], implies(ARRIVED(k, t, d), TRANSMITTED(k, t, d))),
+    "a packet that has arrived was transmitted": forall([k, t, d], implies(ARRIVED(k, t, d), TRANSMITTED(k, t, d))),
 }  # fmt: skip
 r = smt.variable("r", PROCESS)
 
@@ -146,7 +146,7 @@ def basic_invariants(protocol: SymbolicProtocol) -> dict[str, Term]:
     if protocol.traffic.second_copies:
         # One step sets both, and neither is ever reset.
         on_a_link = implies(LEFT(k, t, d, r), TRANSMITTED(k, t, d))
-        invariants["a copy on a link was transmitted"] = forall([k, t, d, r], on_a_link)
+        invariants["a packet on a link was transmitted"] = forall([k, t, d, r], on_a_link)
     return invariants
 
 

@@ -50,7 +50,7 @@ def generate_conditions(builder: ConditionBuilder, name: str, bounds: Bounds) ->
     receive, internal = protocol.handler("receive"), protocol.handler("internal")
     # Point 1 of the argument above.
     if bounds.channel.startswith("fifo"):  # a packet that waits could block its link
-        yield builder.at_call(receive, [], receive.enabled, "a copy never waits in its channel")
+        yield builder.at_call(receive, [], receive.enabled, "a packet never waits in its channel")
         for handler in protocol.handlers:
             if handler.name == SIGNAL:
                 yield builder.at_call(handler, [], handler.enabled, "a signal never waits")

@@ -61,7 +61,7 @@ def generate_delivery_conditions(
     # A copy that waits in a FIFO channel may hold up an earlier message, or a signal, that was transmitted after it.
     may_block_channel = builder.is_fifo and (not builder.is_prompt or (has_buffers and signal_handlers))
     if protocol.relays or may_block_channel:
-        yield builder.at_call(receive, [], receive.enabled, "a copy never waits in its channel")
+        yield builder.at_call(receive, [], receive.enabled, "a packet never waits in its channel")
     yield from _not_stuck_conditions(builder, loops_blocked, progress)
 
 

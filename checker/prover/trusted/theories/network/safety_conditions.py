@@ -32,7 +32,7 @@ from .axioms import ARRIVED, KNOWN, THIS_COPY, TRANSMITTED, delivered
 from .hypotheses import AllCopiesCondition, ConditionBuilder
 from .transitions import Transition, delivers_this, find_transmissions
 
-TRANSMITTED_ONCE = "each copy of a message is transmitted only once, and not before the send"
+TRANSMITTED_ONCE = "each packet of a message is transmitted only once, and not before the send"
 HAS_MESSAGE = "a step transmits only messages that it sends, has received, or has in its causal past"
 DELIVERS_ONCE = "receive delivers no other message than that of its packet, and that only once"
 DELIVERS_OWN_PACKET = "receive delivers no other message than that of its packet"

@@ -134,11 +134,11 @@ class WeakConditions(Theory):
         dependency_is_missing = smt.and_(DEPENDS(SENDER, COPY_DEPENDS_ON, k, t), weak.missing(k, t))
         # The plan may be assumed: where it forbids the delivery, `_plan_conditions` show that the guard is false.
         too_early = (*self._at_delivery, dependency_is_missing, *instantiation_hints(receive.guard.symbols, k, t))
-        text = "a copy waits for the messages on which it depends"
+        text = "a packet waits for the messages on which it depends"
         waits = at_step(receive, too_early, smt.not_(receive.guard), text)
         # Here it may not: a plan that waits for more than the dependencies is just the needless delay to be found.
         dependencies_are_met = smt.not_(smt.exists([k, t], dependency_is_missing))
-        text = "a copy waits only for messages on which it depends"
+        text = "a packet waits only for messages on which it depends"
         return waits, at_step(receive, (dependencies_are_met,), self._ready, text)
 
     def covers(self, problem: Problem) -> bool:
@@ -176,14 +176,14 @@ class WeakConditions(Theory):
             if waits is WaitRule.AWAITED:  # a model may record only the last of a chain of missing messages
                 last_missing = [weak.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t)]
             too_early = (*fifo, smt.not_(weak.has_delivered_up_to(WAIT_RULES[waits])), *last_missing)
-            yield at_step(receive, too_early, blocked, f"a copy waits for {waits}")
+            yield at_step(receive, too_early, blocked, f"a packet waits for {waits}")
         # Then the messages of the sender itself, in the second or the third way above.
         if waits and in_order is FifoBy.CHANNEL and channel == "fifo":
-            yield at_step(receive, self._at_delivery, self._ready, f"a copy waits for {waits}, and for no others")
+            yield at_step(receive, self._at_delivery, self._ready, f"a packet waits for {waits}, and for no others")
         elif in_order and not fifo:
             latest = LATEST(SENDER, COPY_VIEW.past.known(SENDER), ME)
             hints = instantiation_hints(receive.guard.symbols, SENDER, latest)
-            text = "a copy waits for the earlier ones of its sender"
+            text = "a packet waits for the earlier ones of its sender"
             yield at_step(receive, (smt.not_(IN_FIFO_ORDER), *hints), blocked, text)
 
     def _side_conditions(self, channel: str) -> Iterator[Condition]:
