@@ -51,15 +51,12 @@ def test_a_check_of_a_model_has_a_restriction_only_if_one_applies():
 
 
 @pytest.mark.parametrize(("model", "ending"), [("rst", ", slow timers; one seed"), ("null", ", slow timers")])
-def test_a_violation_states_the_scope_but_not_the_coverage_and_released_attributes_stay(model, ending):
+def test_a_violation_states_the_scope_but_not_the_coverage(model, ending):
     plain = replace(precede.check(model, sends=2).result, scenario="one seed")  # a clause may occur in a user's name
-    result = replace(plain, recorded_warnings=("a real clock",))
-    result = result.with_restrictions(RestrictionKind.COVERAGE, ["one seed"])
+    result = plain.with_restrictions(RestrictionKind.COVERAGE, ["one seed"])
     result = result.with_restrictions(RestrictionKind.SCOPE, ["slow timers"])
     assert format_verdict(result) == format_verdict(plain) + ending
     assert result.restrictions == ending.removeprefix(", ").split("; ")
-    assert (plain.restriction, plain.omissions, plain.caveats) == (None, (), ())
-    assert (result.restriction, result.omissions, result.caveats) == ("slow timers", ("one seed",), ("a real clock",))
 
 
 @needs_posix

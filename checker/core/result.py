@@ -286,8 +286,6 @@ class Result:
     """The command of the program that was checked; None for a model."""
     digest: str | None = None
     """The digest of the model's code (`loading.digest`)."""
-    effort: int = 0
-    """Always 0; kept because releases offered it. Not in JSON."""
     exhaustive: bool = False
     """Whether every run was covered, even if a property is left undecided. Not in JSON."""
     refuses_sends: bool = False
@@ -310,9 +308,6 @@ class Result:
     """If the verdict assumes that a program's variables are all its state: in how many states they were read."""
     repeated_delivery: str | None = None
     """What violates Integrity in a run that the search met while it checked other properties. In JSON, a warning."""
-    beside: Result | None = None
-    """A partial search that ran beside this one. Its counts fill the JSON fields that would otherwise be null, because
-    earlier releases had numbers there."""
 
     def __post_init__(self) -> None:
         """Reset `shortest` if any counterexample is a lasso."""
@@ -409,16 +404,6 @@ class Result:
         codes = (violation_exit_code(p.name, p.is_lasso) for p in violated)
         return verdict_exit_code(self.verdict, codes)
 
-    def with_counts_of(self, beside: Result, description: str) -> Result:
-        """Return a copy whose JSON takes the counts of global states from the partial search `beside`.
-
-        A note says that they count only `description`. A result that already has such counts is returned unchanged.
-        """
-        if self.transitions is not None or self.beside is not None:
-            return self
-        note = Detail(f"in JSON, distinct_states, transitions and depth count only {description}")
-        return replace(self, beside=beside, notes=(*self.notes, note))
-
     def _repr_html_(self) -> str:
         return html_renderers[-1](self)
 
@@ -444,7 +429,6 @@ class Result:
             for p in self.properties
         }
         labels = None if self.counted_labels is None else [vars(count) for count in self.counted_labels]
-        counted_search = self.beside if self.beside and self.transitions is None else self
         return RESULT.document_from(
             self,
             completed=self.completed and self.completed.summarize(),
@@ -452,30 +436,9 @@ class Result:
             bounds=self.bounds.as_json(),
             channel=self.bounds.channel,
             properties=properties,
-            distinct_states=counted_search.distinct_states,
-            transitions=counted_search.transitions,
-            depth=counted_search.depth,
-            pairs=self.beside.pairs if self.beside and self.pairs is None else self.pairs,
             judged=None if self.judged is None else self.judged._asdict(),
             seconds=round(self.seconds, 3),
             labels=labels,
             unexecuted_steps=None if self.labels is None else self.unexecuted_steps,
             sending=self.sending and self.sending._asdict(),
         )
-
-    # Attributes of earlier releases. precede itself does not use them.
-
-    @property
-    def restriction(self) -> str | None:
-        """The recorded restrictions of the scope, as one string; None if there are none."""
-        return ", ".join(self.list_recorded(RestrictionKind.SCOPE)) or None
-
-    @property
-    def omissions(self) -> tuple[str, ...]:
-        """The recorded restrictions of the coverage."""
-        return tuple(self.list_recorded(RestrictionKind.COVERAGE))
-
-    @property
-    def caveats(self) -> tuple[str, ...]:
-        """The `recorded_warnings`."""
-        return self.recorded_warnings

@@ -409,8 +409,7 @@ def _try_buffers(problem: Problem, engines: _EngineRunner) -> Result | None:
     if problem.search.auto_symmetry == "long":
         problem = replace(problem, search=replace(problem.search, auto_symmetry="always"))
     with suppress(MoreThanBuffers):
-        result = _run_histories_then_states(problem, engines, SHORTENING_STATES)
-        return result.with_counts_of(first, "the first global states, which were searched for short counterexamples")
+        return _run_histories_then_states(problem, engines, SHORTENING_STATES)
     problem.calls.forget_marks()
     return None
 

@@ -23,7 +23,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import property_name
 from precede.checker.core.property_records import SEND_PROGRESS, list_sought
-from precede.checker.core.result import Detail, PropertyResult, Result, Schedule, SendEvent
+from precede.checker.core.result import PropertyResult, Result, Schedule, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.render.report import EFFICIENCY_PROPERTIES
@@ -265,13 +265,8 @@ class Sampler:
         shown = self._announced if self._share.is_long or result.stop_reason in UNREPEATABLE_STOPS else {}
         known = shown | self._list_violations(result)
         missing = (self._found.keys() | shown.keys()) - {p.name for p in result.properties if p.witness}
-        if self._share.may_be_near_end and self._found and result.pairs is None:  # 0.12 ended early, with this count
-            detail = Detail("in JSON, pairs counts only those of the counterexamples")
-            result = replace(result, beside=self._report(known).result, notes=(*result.notes, detail))
-        if self._own_work and known and result.transitions is None:
-            result = result.with_counts_of(self._report(known).result, "the directed runs and the counterexamples")
         if not missing:
-            return replace(outcome, result=result)
+            return outcome
         if self._is_auto:  # the verdicts of `result` are for fewer sends
             sampled = self._report(known)
             completed = result if result.complete else result.completed

@@ -93,23 +93,19 @@ def report_property(search: GuidedSearch, name: str, watch: LimitMonitor) -> Pro
 def report_violations(problem: Problem, search: GuidedSearch, violations: Mapping[str, PropertyResult]) -> Result:
     """Return the result of a check that directed runs have ended with these `violations`. The rest is left open.
 
-    Quick runs keep no causal pasts, so the distinct states and events are those of the counterexamples.
+    Quick runs keep no causal pasts, so the counts of process states and events are those of the counterexamples.
     """
-    counts, states, pairs = _DistinctCounts(), set(), set()
+    counts = _DistinctCounts()
     for witness in filter(None, (verdict.witness for verdict in violations.values())):
         run = Run(search.calls, problem.bounds, problem.scenario)
-        states.add(run.global_state())
         for event in witness.schedule:
             before, step = dict(run.locals), run.take(event)
             counts.add_step(run, before, step)
-            states.add(run.global_state())
-            if step.taken and step.states:
-                pairs.add((before[step.taken.packet.to].key, step.taken.key))
     allowed = count_allowed_sends(problem)
     reached = allowed if search.statistics.most_sends >= allowed else None
     sending = _SampledSending(allowed, reached, SEND_PROGRESS.name in violations or None, stopped=ENDED_EARLY)
     result = _build_result(problem, search, violations, counts)
-    return replace(result, search="directed", distinct_states=len(states), pairs=len(pairs), sending=sending)
+    return replace(result, search="directed", sending=sending)
 
 
 def _build_result(

@@ -251,7 +251,6 @@ def test_ctrl_c_ends_a_check_with_the_counterexample_that_it_has_shown(at_once):
     report = run_check(CheckOptions(model="rst", sends=6, losses=1, workers=1), Impatient())
     assert (report.exit_code, report.result.stopped) == (11, "interrupted")
     assert shown[0] == report.format_known_violation()
-    assert None not in (report.as_json()["transitions"], report.as_json()["depth"])
 
 
 @pytest.mark.parametrize("is_named", [False, True])
@@ -314,10 +313,10 @@ def test_a_sampled_answer_keeps_the_violations_of_the_small_searches(small_model
     assert (result.search, list_violated(result), result.exit_code) == ("directed", ["CausalOrder", "Delivery"], 12)
 
 
-def test_a_sampled_answer_has_the_counts_that_programs_read(small_model):
+def test_a_sampled_answer_counts_its_counterexample_and_no_global_states(small_model):
     document = PausedSearch(small_model, sends=3).run(6_000).as_json()
     steps = document["properties"]["Delivery"]["trace_length"]
-    assert (steps, document["distinct_states"], document["pairs"], document["packets"]) == (9, 10, 6, 6)
+    assert (steps, document["distinct_states"], document["pairs"], document["packets"]) == (9, None, None, 6)
     assert document["judged"] == {"sends": 3, "deliveries": 5, "steps": 9} and document["local_states"] == 12
     assert document["sending"]["allowed"] == document["sending"]["reached"] == 3 and not document["warnings"]
 

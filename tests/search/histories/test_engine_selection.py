@@ -73,6 +73,9 @@ def test_auto_never_computes_transmissions_for_a_model_with_relays_or_signals(ea
 def test_a_users_buffer_with_few_states_but_many_calls_goes_to_histories_with_symmetry():
     result = model_check(build_problem(f"{SPEED}/matrix_pair.py:Buffered"))
     assert (result.verdict, result.engine, result.symmetry) == ("holds", "histories", "established")
+    # A short search of global states came first, and was abandoned. Its counts are not those of the complete search.
+    document = result.as_json()
+    assert [document[name] for name in ("complete", "distinct_states", "transitions", "depth")] == [True, *[None] * 3]
 
 
 @pytest.mark.slow
