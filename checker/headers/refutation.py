@@ -21,7 +21,7 @@ from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import NO_NEEDLESS_DELAY
 from precede.checker.core.result import Result, Schedule
 from precede.checker.core.semantics import Run
-from precede.checker.core.semantics.event_text import clarify_quiescence, describe
+from precede.checker.core.semantics.event_text import describe
 from precede.checker.prover.long_runs import run_long
 from precede.checker.prover.long_runs.result import STALLS, LongRuns, RunSize
 from precede.checker.prover.trusted.requirements import PROVABLE
@@ -254,7 +254,7 @@ class Tester:
         if not failure.is_shortest:
             failure = self._search_shorter(loaded, self._shrink(loaded, failure))
         steps = describe_steps(loaded, failure.bounds, failure.schedule)
-        return replace(failure, steps=steps, explanation=clarify_quiescence(failure.explanation))
+        return replace(failure, steps=steps)
 
     def _shrink(self, loaded: LoadedModel, failure: Failure) -> Failure:
         if failure.error is None:

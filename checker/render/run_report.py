@@ -16,7 +16,6 @@ from precede.checker.core.explanation.failure_text import failure_place_lines
 from precede.checker.core.explanation.reason_text import Explanation, explain_messages, explanation_lines
 from precede.checker.core.external import excerpt
 from precede.checker.core.properties import add_claim_statement
-from precede.checker.core.semantics.event_text import clarify_quiescence
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.failure import Failure, format_frames
 from precede.checker.core.trace.text import heading_lines, run_lines
@@ -96,7 +95,7 @@ def _sentence_lines(trace: Trace) -> list[Text]:
         return [Text(), *fit_lines([Text(printable(sentence), style="bold")], hang=0)]
     if trace.violation is None or not trace.violation.explanation:
         return []
-    text = add_claim_statement(trace.violation.property, clarify_quiescence(trace.violation.explanation))
+    text = add_claim_statement(trace.violation.property, trace.violation.explanation)
     text = drop_long_arguments(trace, text)
     return [Text(), *fit_lines([Text(printable(text), style="bold")], hang=0), *_compared_views(trace)]
 

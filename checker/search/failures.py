@@ -167,18 +167,17 @@ def _attach_run(
 
     culprit = "a property" if isinstance(error, PropertyError) else "the model"
     where = "at the end of this run" if schedule else "in the initial state"
+    step = None
     if failing is not None:
         where = f"in step {len(schedule) + 1}: {label}"
+        message = failing.message if isinstance(failing, ReceiveEvent) else None
+        is_local = event_kind(failing) in ("receive", "internal", "crash", "restart")
+        step = FailingStep(label, message, getattr(failing, "process", None) if is_local else None, failing)
     witness = Counterexample(schedule, f"{culprit} fails {where}")
     with suppress(PrecedeError, Aborted):  # the error stands, although its run cannot be recorded
         name = NO_FAILURE_PROPERTY.name
-        trace = record_trace(calls, bounds, schedule, property=name, witness=witness, scenario=scenario, explain=False)
+        trace = record_trace(
+            calls, bounds, schedule, property=name, witness=witness, failing_step=step, scenario=scenario, explain=False
+        )
         trace = replace(trace, failure=describe_failure(error))
-        if failing is not None:
-            assert trace.violation is not None
-            message = failing.message if isinstance(failing, ReceiveEvent) else None
-            is_local = event_kind(failing) in ("receive", "internal", "crash", "restart")
-            process = getattr(failing, "process", None) if is_local else None
-            step = FailingStep(trace.names.reworded(label), message, process, failing)
-            trace = replace(trace, violation=replace(trace.violation, failing_step=step))
         error.report = FailingRun(trace, error.exit_code, Run(calls, bounds, scenario), get_answer_limit())

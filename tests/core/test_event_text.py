@@ -5,7 +5,6 @@ import pytest
 from precede.checker.core.result import FaultEvent, InternalEvent, JointEvent, ReceiveEvent
 from precede.checker.core.semantics.event_text import (
     DisplayNames,
-    clarify_quiescence,
     describe,
     event_kind,
     format_message_or_signal,
@@ -74,7 +73,3 @@ def test_names_are_true_if_they_name_a_process_or_a_message():
 def test_only_whole_ids_of_named_messages_are_reworded():
     others = "12.1, 2.10, v2.1, 2.1a, 2.1.3, 3.2.1 and 1.2"
     assert NAMES.reworded(f"2.1 is not {others}, but 2.1.") == f"order 17 is not {others}, but order 17."
-
-
-def test_the_printed_explanation_of_a_stuck_run_says_that_sends_are_still_possible():
-    assert clarify_quiescence("nothing can happen any more; x") == "without a new send, nothing more can happen; x"

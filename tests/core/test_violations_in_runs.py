@@ -129,7 +129,7 @@ def held_back(process, message):
 
 
 def stuck(copies, process, message):
-    return f"nothing can happen any more, and these are not delivered: {copies}", process, message
+    return f"without a new send, nothing more can happen, and these are not delivered: {copies}", process, message
 
 
 def ending(model, *events, bounds=None, **violations):
@@ -212,7 +212,11 @@ ENDINGS = {
         receive(2, 1),
         lose(3, 1),
         Delivery=stuck("1.1 to 3", 3, (1, 1)),
-        Agreement=("nothing can happen any more; process 2 has delivered 1.1, but process 3 has not", 3, (1, 1)),
+        Agreement=(
+            "without a new send, nothing more can happen; process 2 has delivered 1.1, but process 3 has not",
+            3,
+            (1, 1),
+        ),
     ),
     "a destination is down": ending(Anywhere(), send(1, 2, 3), receive(2, 1), crash(3)),
     "a sender waits for an answer": ending(Ack(), send(2, 3), receive(3, 2)),

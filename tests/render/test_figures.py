@@ -15,7 +15,7 @@ from PIL import Image
 from precede import read_trace
 from precede.checker.cli import run
 from precede.checker.core.semantics.event_text import DisplayNames
-from precede.checker.core.trace.data import Violation
+from precede.checker.core.trace.data import FailingStep, Violation
 from precede.checker.papers.counterexample_files import FOLDER
 from precede.checker.render.figures import draw_figure
 from precede.checker.render.labels import fit_layout, place_labels
@@ -115,7 +115,8 @@ def test_long_names_neither_overlap_nor_make_the_figure_very_wide():
 
 def test_a_failing_step_is_marked_after_the_last_one():
     sentence = "the model fails in step 2: receive 1.1 at 3"
-    trace = replace(TRACE, steps=TRACE.steps[:1], violation=Violation("NoFailure", sentence))
+    violation = Violation("NoFailure", sentence, failing_step=FailingStep("receive 1.1 at 3", (1, 1), 3))
+    trace = replace(TRACE, steps=TRACE.steps[:1], violation=violation)
     layout, texts = fit_layout(trace), [caption.text for caption in captions(trace, heading=False)]
     assert "2 fails" in texts and sentence in texts and not any("violated" in text for text in texts)
     rings = ElementTree.fromstring(draw_diagram(trace)).find(f".//{SVG}g[@class='violation']/{SVG}circle")

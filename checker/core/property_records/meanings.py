@@ -18,7 +18,7 @@ Deliveries = Sequence[Sequence[Message]]
 """For each process, process 1 first, the messages that it has delivered, in order."""
 Latest = Sequence[tuple[Message, int]] | None
 """The deliveries of the last step, as (message, process); None if that step is unknown."""
-QUIESCENT = "nothing can happen any more"
+QUIESCENT = "without a new send, nothing more can happen"
 SINGLE_MESSAGE = Obstacle("one message cannot be out of order", "give --sends 2 or more")
 
 

@@ -96,11 +96,3 @@ def _describe_packet(message: MessageId | None, sender: int | None, names: Displ
     """Name a packet, adding the transmitting process unless the message id implies it."""
     from_whom = "" if sender is None or (message and message[0] == sender) else f" from {names.place(sender)}"
     return (signal if message is None else names.message(message)) + from_whom
-
-
-def clarify_quiescence(explanation: str) -> str:
-    """Return the explanation of a stuck run as it is printed.
-
-    Results and traces store a shorter wording, which must stay as released, but overlooks that new sends are possible.
-    """
-    return explanation.replace("nothing can happen any more", "without a new send, nothing more can happen")

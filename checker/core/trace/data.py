@@ -20,7 +20,6 @@ from ..property_records import find_culprit
 from ..property_records.record import Culprit
 from ..result import Event, FaultEvent, JointEvent, Schedule
 from ..semantics.event_text import NO_NAMES, DisplayNames, describe, event_kind, format_message_id
-from . import legacy_text
 from .explanation_data import Condition, Listing, LostDependency, Reason
 from .failure import Failure
 from .replica_errors import is_comparison, is_panic
@@ -175,8 +174,7 @@ class Violation:
     waited for. If the run repeats for ever, `loop` is the number of steps before the repeated part. `step` is the
     number of the violating step if the run continues after it; None if it is the last step.
 
-    The last three fields hold as values what the explanation says in words. Older traces lack them, so read them
-    through `Trace.failing_step`, `Trace.replica_error` and `Trace.is_about_last_step`.
+    The last three fields hold as values what the explanation says in words.
     """
 
     property: str
@@ -231,9 +229,9 @@ class Trace:
     reasons: tuple[Reason, ...] = field(default=(), compare=False)
     """For a user's model: why messages are stuck, or were delivered wrongly."""
     removed_step: str | None = field(default=None, compare=False)
-    """The label of the step that `precede ablate` has removed from the model. Older traces lack it."""
+    """The label of the step that `precede ablate` has removed from the model."""
     sides: tuple[str, str] | None = field(default=None, compare=False)
-    """The names of the two models of `precede compare`. Older traces lack them."""
+    """The names of the two models of `precede compare`."""
     lost_dependency: LostDependency | None = field(default=None, compare=False)
     """For a user's model that violates causal order: the step that experiments have singled out, if any."""
     listing: Listing | None = field(default=None, compare=False)
@@ -248,14 +246,7 @@ class Trace:
     @property
     def is_ablated(self) -> bool:
         """Whether this is a run of a model with a step removed."""
-        return self.removed_step is not None or self.source.startswith(legacy_text.ABLATION_SOURCE)
-
-    @property
-    def compared_models(self) -> tuple[str, str] | None:
-        """The names of the two models, if this is a trace of `precede compare`."""
-        if self.source != COMPARE_SOURCE:
-            return None
-        return self.sides or legacy_text.parse_compared_models(self.model)
+        return self.removed_step is not None
 
     @property
     def is_of_built_in(self) -> bool:
@@ -328,16 +319,7 @@ class Trace:
     @property
     def failing_step(self) -> FailingStep | None:
         """The step after the last one, if the model raises an exception in it. It has no outcome to record."""
-        violation = self.violation
-        if violation is None or violation.property != NO_FAILURE or violation.process is not None:
-            return None
-        if violation.failing_step is not None:
-            return violation.failing_step
-        parsed = legacy_text.parse_failing_step(violation.explanation, len(self.steps) + 1)
-        if parsed is None:
-            return None
-        label, message, process = parsed
-        return FailingStep(label, message, process if process in range(1, self.bounds.processes + 1) else None)
+        return self.violation.failing_step if self.violation else None
 
     @property
     def failing_next_step(self) -> str | None:
@@ -354,11 +336,7 @@ class Trace:
     @property
     def replica_error(self) -> str:
         """The error with which a replica fails, such as "KeyError: 1"; "" if none fails."""
-        if self.violation is None or self.violation.property != NO_FAILURE:
-            return ""
-        if self.violation.replica_error is not None:
-            return self.violation.replica_error
-        return legacy_text.parse_replica_error(self.violation.explanation)
+        return (self.violation.replica_error or "") if self.violation else ""
 
     @property
     def property_label(self) -> str:
@@ -373,11 +351,7 @@ class Trace:
     @property
     def is_about_last_step(self) -> bool:
         """Whether the violated property of replicas compares the views before and after the last step."""
-        if self.violation is None:
-            return False
-        if self.violation.about_last_step is not None:
-            return self.violation.about_last_step
-        return legacy_text.is_about_last_step(self.violation.property, self.violation.explanation)
+        return self.violation is not None and bool(self.violation.about_last_step)
 
     def without_waits_of_failure(self) -> Trace:
         """Return the trace as it is to be shown. A program that has failed takes no more packets. That is no decision

@@ -12,7 +12,7 @@ from typing import Any
 
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from precede.checker.support.files import detect_encoding, read_bytes, write_text
+from precede.checker.support.files import read_bytes, write_text
 from precede.checker.support.formats.tlc import TLA_TRACE
 from precede.checker.support.formats.traces import TRACE
 from ..causal_past import MessageId
@@ -197,7 +197,7 @@ def read_document(path: Path | str) -> object:
     """Return the JSON in a trace file. Raises EnvironmentProblem."""
     data = read_bytes(Path(path), "trace", MAX_FILE_BYTES)
     try:
-        return json.loads(data.decode(detect_encoding(data)), parse_constant=_reject_nan_or_infinity)
+        return json.loads(data, parse_constant=_reject_nan_or_infinity)
     except UnicodeDecodeError:
         reason = "the file is binary, not JSON text"
     except json.JSONDecodeError as error:

@@ -17,7 +17,7 @@ from ..external import BATCH_RULES, MAX_TIMERS, Exchange, Recording
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from ..semantics.event_text import NO_NAMES, DisplayNames
 from ..semantics.system import FAULT_KINDS
-from . import version_1
+from . import legacy_text, version_1
 from .consistency import check_consistency
 from .data import (
     MAX_STEPS,
@@ -53,8 +53,10 @@ def parse_trace(document: object) -> Trace:
         raise TraceFormatError(
             f"trace version {version} is newer than this precede reads ({TRACE.version}); install a newer one"
         )
-    is_version_1 = version == 1
-    bounds = _parse_bounds(top.object("bounds"), is_version_1)
+    if version == 1:
+        document = version_1.convert_trace(document)
+        top = JsonFields(document, "")
+    bounds = _parse_bounds(top.object("bounds"))
     steps = top.objects("steps", MAX_STEPS)
     scenario = top.optional_object("scenario")
     # A field that was added to the format later may be missing or null, and then has its default.
@@ -68,10 +70,10 @@ def parse_trace(document: object) -> Trace:
         readings={k: top.object("readings").string(k) for k in top.object("readings").names()},
         bounds=bounds,
         scenario=None if scenario is None else (scenario.string("name"), scenario.string("text")),
-        violation=_parse_violation(top, bounds, is_version_1),
+        violation=_parse_violation(top, bounds),
         initial=_parse_initial_states(top, bounds),
-        steps=version_1.parse_steps(steps, bounds) if is_version_1 else tuple(_parse_step(s, bounds) for s in steps),
-        settings={} if is_version_1 else _parse_settings(top.object("settings")),
+        steps=tuple(_parse_step(step, bounds) for step in steps),
+        settings=_parse_settings(top.object("settings")),
         digest=top.string("digest") if "digest" in present else None,
         program=_parse_program(top.object("program"), bounds, len(steps)) if "program" in present else None,
         names=_parse_display_names(top.object("names"), bounds.processes) if "names" in present else NO_NAMES,
@@ -86,17 +88,16 @@ def parse_trace(document: object) -> Trace:
         example=Example(*map(top.object("example").string, Example._fields)) if "example" in present else None,
     )
     check_consistency(trace)
-    return trace
+    return legacy_text.fill_missing_fields(trace)
 
 
-def _parse_bounds(fields: JsonFields, is_version_1: bool) -> Bounds:
+def _parse_bounds(fields: JsonFields) -> Bounds:
     """Parse the bounds. Those with "operations" belong to a run of replicas of a data type, and have more fields."""
     processes = fields.integer("processes", 2, MAX_PROCESSES)
-    faults: dict[str, Any] = {}
-    groups: tuple[frozenset[int], ...] = ()
-    if not is_version_1:
-        faults = {name: fields.integer(name, 0, MAX_FAULTS) for name in ("duplicates", "losses", "crashes", "restarts")}
-        groups = tuple(map(frozenset, fields.lists_of_integers("groups", MAX_GROUPS, 1, processes)))
+    faults: dict[str, Any] = {
+        name: fields.integer(name, 0, MAX_FAULTS) for name in ("duplicates", "losses", "crashes", "restarts")
+    }
+    groups = tuple(map(frozenset, fields.lists_of_integers("groups", MAX_GROUPS, 1, processes)))
     faults |= {name: fields.boolean(name) for name in BOUND_FLAGS if name in fields.names()}
     replica: dict[str, Any] = {}
     if "operations" in fields.names():
@@ -164,7 +165,7 @@ def _parse_display_name(fields: JsonFields) -> str:
     return printable(fields.string("name"))
 
 
-def _parse_violation(top: JsonFields, bounds: Bounds, is_version_1: bool) -> Violation | None:
+def _parse_violation(top: JsonFields, bounds: Bounds) -> Violation | None:
     fields = top.optional_object("violation")
     if fields is None:
         return None
@@ -174,7 +175,7 @@ def _parse_violation(top: JsonFields, bounds: Bounds, is_version_1: bool) -> Vio
         process=fields.optional_integer("process", 1, bounds.processes),
         message=fields.optional_message("message", bounds.processes),
         before=fields.optional_message("before", bounds.processes),
-        loop=None if is_version_1 else fields.optional_integer("loop", 0, MAX_STEPS),
+        loop=fields.optional_integer("loop", 0, MAX_STEPS),
         step=fields.optional_integer("step", 1, MAX_STEPS) if "step" in fields.names() else None,
         failing_step=_parse_failing_step(fields, bounds) if "failing_step" in fields.names() else None,
         replica_error=fields.string("replica_error") if "replica_error" in fields.names() else None,

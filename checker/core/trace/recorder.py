@@ -32,7 +32,7 @@ from ..result import Counterexample, Schedule
 from ..scenario import Scenario
 from ..semantics import Run, StepTaken, Transit
 from ..semantics.event_text import DisplayNames
-from .data import MAX_STEPS, Trace, TracePacket, TraceState, TraceStep, Violation, Waiting
+from .data import MAX_STEPS, FailingStep, Trace, TracePacket, TraceState, TraceStep, Violation, Waiting
 from .signals import classes_as_kinds
 from .values import Value, class_name, encode, format_value, shorten
 
@@ -48,6 +48,7 @@ def record_trace(
     *,
     property: str | None = None,
     witness: Counterexample | None = None,
+    failing_step: FailingStep | None = None,
     scenario: Scenario | None = None,
     source: str = "precede check",
     classes: frozenset[str] | None = None,
@@ -56,9 +57,10 @@ def record_trace(
 ) -> Trace:
     """Execute `schedule` and record it.
 
-    `property` and `witness` say what the run violates; without `property` the trace has no violation. Raises
-    ImpossibleStep where the schedule is not a run, ModelError where the model fails, ConfigurationError for a run of
-    more than `MAX_STEPS` steps. `classes` are the class names to store; by default those that would be ambiguous.
+    `property` and `witness` say what the run violates; without `property` the trace has no violation. `failing_step` is
+    a next step in which the model raises an exception.
+    Raises ImpossibleStep where the schedule is not a run, ModelError where the model fails, ConfigurationError for a
+    run of more than `MAX_STEPS` steps. `classes` are the class names to store; by default the ambiguous ones.
     Without `explain`, the counterexample of a user's model gets no explanation and no listing, which is far cheaper.
     A user's own property is explained only if it is among the properties `checked`.
     """
@@ -80,6 +82,8 @@ def record_trace(
     if property is not None and witness is not None:
         explanation = names.reworded(witness.explanation)
         violation = Violation(property, explanation, witness.process, witness.message, witness.before, witness.loop)
+        if failing_step is not None:
+            violation = replace(violation, failing_step=failing_step._replace(label=names.reworded(failing_step.label)))
     elif property is not None:
         violation = Violation(property, "")
     trace = Trace(

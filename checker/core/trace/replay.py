@@ -212,7 +212,7 @@ def load_trace_model(trace: Trace, model: str | ExternalProgram | None = None) -
         raise UsageError("the run is that of a program, but this file lacks its answers: use the original trace")
     if isinstance(model, ExternalProgram):
         raise UsageError(f"--program: the trace is of {printable(trace.model)[:200]!r}, not of a program")
-    if model is None and trace.compared_models:
+    if model is None and trace.sides:
         raise UsageError("this needs a run of one model, but the trace is a comparison of two")
     name = _BUILT_IN_NAME.fullmatch(trace.model)
     if model is None and not (name and name[1] in CATALOG):

@@ -14,7 +14,7 @@ from precede.checker.support.progress import counted
 from precede.models.catalog import CATALOG
 from ..bounds import ReplicaBounds, describe_send_atomicity
 from ..departures import credit_title, qualify_title, readings_suffix
-from ..semantics.event_text import NO_NAMES, DisplayNames, clarify_quiescence, describe, format_message_id
+from ..semantics.event_text import NO_NAMES, DisplayNames, describe, format_message_id
 from .data import Trace, TracePacket, TraceStep, Waiting
 from .lifetimes import in_transit_at_end
 from .signals import name_packet
@@ -104,7 +104,7 @@ def violation_heading(trace: Trace) -> str:
     """Format the line of a heading that says what a counterexample violates."""
     violation = trace.violation
     assert violation is not None
-    return f"violates {printable(trace.property_label)}: {printable(clarify_quiescence(violation.explanation))}"
+    return f"violates {printable(trace.property_label)}: {printable(violation.explanation)}"
 
 
 def display_title(trace: Trace) -> str:

@@ -88,8 +88,9 @@ def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Tra
     trace = record_trace(
         calls, metadata.bounds, schedule, property=stated.property if stated else None,
         witness=counterexample, scenario=start_run(metadata, calls).scenario, source=metadata.source,
-        classes=None if has_class_names else frozenset(),
+        failing_step=stated.failing_step if stated else None, classes=None if has_class_names else frozenset(),
     )  # fmt: skip
+    trace = replace(trace, removed_step=metadata.removed_step)
     if stated is not None and stated.step is not None and trace.violation is not None:
         trace = replace(trace, violation=replace(trace.violation, step=stated.step))
     _check_states(trace, itf)

@@ -137,9 +137,9 @@ def _split_joint_trace(trace: Trace) -> tuple[Side, Side] | None:
 
     If only one algorithm takes the last step, the trace lacks its state after that step.
     """
-    if trace.compared_models is None or trace.violation is not None:
+    if trace.sides is None or trace.violation is not None:
         return None
-    first, second = trace.compared_models
+    first, second = trace.sides
     try:
         a, b = _extract_side(trace, "a", f"{first} (A)"), _extract_side(trace, "b", f"{second} (B)")
     except (KeyError, TypeError, IndexError):

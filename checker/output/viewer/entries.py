@@ -15,7 +15,7 @@ from precede.checker.core.causal_past import MessageId
 from precede.checker.core.identity import freeze_snapshot
 from precede.checker.core.result import Counterexample
 from precede.checker.core.semantics import Run, StepTaken, Transit
-from precede.checker.core.semantics.event_text import clarify_quiescence, format_message_id
+from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.core.semantics.local_steps import LocalState
 from precede.checker.core.trace.data import TracePacket, TraceStep, Violation
 from precede.checker.core.trace.recorder import record_step
@@ -97,7 +97,7 @@ def encode_violation(property: str, violation: Violation | Counterexample) -> di
     """Return a violation as a JSON object: property, explanation, process and messages."""
     return {
         "property": property,
-        "explanation": clarify_quiescence(violation.explanation),
+        "explanation": violation.explanation,
         "process": violation.process,
         "message": violation.message and format_message_id(violation.message),
         "before": violation.before and format_message_id(violation.before),

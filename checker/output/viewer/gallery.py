@@ -64,7 +64,7 @@ class Exhibit:
     def failure(self) -> str:
         """The kind of failure, as a chapter title."""
         if self.trace.violation is None:
-            return "Two algorithms differ" if self.trace.compared_models else "No violation is recorded"
+            return "Two algorithms differ" if self.trace.sides else "No violation is recorded"
         record = RECORDS.get(self.trace.violation.property)
         return record.headline if record else "Another statement about the algorithm fails"
 

@@ -27,6 +27,7 @@ from precede.checker.core.property_records import (
     NO_NEEDLESS_DELAY,
     violation_exit_code,
 )
+from precede.checker.core.property_records.meanings import QUIESCENT
 from precede.checker.core.protocols import AtomicDelivery
 from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.support.errors import ModelError
@@ -270,7 +271,7 @@ class Monitor:
 
         That is so at quiescence, or when the steps after the first `loop` steps can be repeated for ever, fairly.
         """
-        why = "nothing can happen any more" if loop is None else "the last steps can go on for ever, fairly"
+        why = QUIESCENT if loop is None else "the last steps can go on for ever, fairly"
         for name in (DELIVERY.name, AGREEMENT.name):
             owed = self._owed(name)
             # For the statistics, count the owed copies that no earlier check has counted.

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from precede.checker.core.causal_past import MessageId, Past, Sent, required_on_copy
 from precede.checker.core.incarnations import can_refer_to
+from precede.checker.core.property_records.meanings import QUIESCENT
 from precede.checker.core.protocols import OptionalStep
 from precede.checker.core.result import Counterexample, Event, FaultEvent, JointEvent, Schedule
 from precede.checker.core.semantics.event_text import format_message_id
@@ -32,7 +33,7 @@ def explain_violation(decoder: Decoder, bit: int, name: str, schedule: Schedule,
         text += "is delivered there"
         return Counterexample(schedule, text, process, message)
     if bit == local_checks.DEADLOCK:
-        return explain_undelivered(decoder, schedule, after, "nothing can happen any more, and these are not delivered")
+        return explain_undelivered(decoder, schedule, after, f"{QUIESCENT}, and these are not delivered")
     if bit in MINIMALITY_PARTS.values():
         return _explain_minimality(decoder, bit, schedule, after, last)
     if bit == local_checks.INTEGRITY:  # of a program, whose runs are not replayed here

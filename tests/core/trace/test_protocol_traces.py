@@ -102,8 +102,9 @@ def test_a_trace_of_version_1_is_still_read_and_replays_the_same(name):
 @pytest.mark.parametrize("file", sorted((Path(__file__).parent / "version2").glob("*.json")), ids=lambda f: f.stem)
 def test_a_trace_written_by_precede_0_1_round_trips_and_replays(file):
     """Writing the trace again gives the same JSON, except for two newer fields: the model's digest and the step of the
-    violation."""
-    found = json.loads(file.read_text())
+    violation. The sentence about a stuck run is corrected."""
+    right = "without a new send, nothing more can happen"
+    found = json.loads(file.read_text().replace("nothing can happen any more", right))
     trace = read_trace(file)
     again = json.loads(serialize_trace(trace))
     assert again.pop("digest") is None

@@ -10,7 +10,7 @@ import pytest
 
 import precede
 from precede.checker.cli import run
-from precede.checker.core.trace import Trace, Violation, read_trace
+from precede.checker.core.trace import Trace, Violation, read_trace, write_trace
 from precede.checker.core.trace.fields import TraceFormatError
 from precede.checker.core.trace.file import trace_to_json
 from precede.checker.core.trace.parser import parse_trace
@@ -18,6 +18,7 @@ from precede.checker.output.viewer.comparison import build_view
 from precede.checker.support.errors import ModelError, UsageError
 
 FIFO = Path(__file__).parents[2] / "cases" / "check" / "fifo_assert.py"
+REPLICAS = read_trace(Path(__file__).parents[2] / "released" / "replica-trace.json")
 
 
 @pytest.fixture(scope="module")
@@ -47,19 +48,42 @@ def test_a_failing_step_at_an_unknown_process_is_refused(failing: Trace) -> None
         reread(failing, failing_step={"label": "x", "message": None, "process": 3})
 
 
-def test_the_error_of_a_replica_is_known_from_its_field_or_from_an_older_explanation(failing: Trace) -> None:
+def test_the_error_of_a_replica_is_known_from_its_field_or_from_an_older_explanation() -> None:
     explanation = "replica 1 fails: KeyError: 1; before step 2 the clock of replica 1 jumps back"
-    trace = replace(failing, violation=Violation("NoFailure", explanation, replica_error="KeyError: 1"))
+    trace = replace(REPLICAS, violation=Violation("NoFailure", explanation, replica_error="KeyError: 1"))
     assert reread(trace, explanation="reworded").replica_error == "KeyError: 1"
     assert reread(trace, without="replica_error").replica_error == "KeyError: 1"
 
 
-def test_a_property_of_a_step_is_known_from_its_field_or_from_an_older_explanation(failing: Trace) -> None:
+def test_a_property_of_a_step_is_known_from_its_field_or_from_an_older_explanation() -> None:
     violation = Violation("grows", "grows is false for the last step of replica 1: x", about_last_step=True)
-    trace = replace(failing, violation=violation)
+    trace = replace(REPLICAS, violation=violation)
     assert reread(trace, explanation="reworded").is_about_last_step
     assert reread(trace, without="about_last_step").is_about_last_step
     assert not reread(trace, without="about_last_step", explanation="grows is false for the view").is_about_last_step
+
+
+def test_the_sides_and_the_removed_step_are_known_from_an_older_source(failing: Trace) -> None:
+    assert reread(replace(failing, source="precede ablate, without d4")).removed_step == "d4"
+    assert reread(replace(failing, source="precede compare", model="ks and rst")).sides == ("ks", "rst")
+    assert (reread(failing).removed_step, reread(failing).sides) == (None, None)
+
+
+def test_the_failing_step_survives_an_export_and_an_import(failing: Trace, tmp_path: Path) -> None:
+    stored, exported, imported = (str(tmp_path / name) for name in ("t.json", "t.itf.json", "again.json"))
+    write_trace(failing, stored)
+    assert run(["trace", "export", stored, "--to", "itf", "-o", exported]) == 0
+    assert run(["trace", "import", exported, "--model", f"{FIFO}:InOrder", "-o", imported]) == 0
+    assert read_trace(imported).failing_step == failing.failing_step
+
+
+def test_the_json_of_a_stuck_run_has_the_sentence_that_is_printed() -> None:
+    result = precede.check("rst", sends=1, lose=1)
+    explanation = result.json["properties"]["Delivery"]["explanation"]
+    assert explanation.startswith("without a new send, nothing more can happen") and explanation in " ".join(
+        result.split()
+    )
+    assert result.trace.violation.explanation == explanation
 
 
 def test_the_sides_of_a_comparison_may_have_any_names(tmp_path: Path) -> None:
