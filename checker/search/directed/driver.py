@@ -150,7 +150,6 @@ class SeekResult(JobResult):
             steps=self.statistics.steps,
             sends=self.statistics.sends,
             deliveries=self.statistics.deliveries,
-            kept=0,
             properties={name: self._property_json(name) for name in self.properties},
             verdict=self.verdict,
             stopped=self.statistics.stopped or None,

@@ -266,7 +266,7 @@ SEEK = Format(
             Added[int],
             "messages delivered in them; where there are none, no order of deliveries was checked",
         ),
-        "kept": (int, "always 0; before 0.11, the runs that were kept, to be changed and run again"),
+        "kept": (NotRequired[int], "only up to 0.15: the runs that were kept, to be changed and run again"),
         "properties": (dict, "by name"),
         "properties.*.verdict": (
             Literal["violated", "incomplete"],

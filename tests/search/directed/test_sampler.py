@@ -290,6 +290,6 @@ def test_a_deep_violation_ends_the_runs_unless_the_user_chose_them_or_the_proper
 @pytest.mark.slow
 def test_an_expected_loss_ends_no_directed_search():
     document = check("rst", sends=3, lose=1, duplicate=1, search="directed", runs=300).json
-    assert (document["runs"], document["kept"], document["stopped"]) == (300, 0, "all 300 runs are done")
+    assert (document["runs"], "kept" in document, document["stopped"]) == (300, False, "all 300 runs are done")
     document = check(str(FAULTY.with_name("trigger.py")), lose=1, search="directed").json
     assert document["exit_code"] == 12 and document["properties"]["Delivery"]["run"] < 10
