@@ -16,10 +16,9 @@ import pytest
 import precede
 from precede.checker.cli import cli, run
 from precede.checker.core.loading import load_model
-from precede.checker.core.loading.digest import MODELS_FOLDER, model_digest
+from precede.checker.core.loading.digest import MODELS_FOLDER
 from precede.models.catalog import CATALOG
 from precede.models.null import Null
-from precede.models.one_page.jang import Jang
 from tests.common.support.tla_runs import needs_java
 
 FEATURES = Path(__file__).parents[1] / "docs" / "reference" / "features.md"
@@ -112,10 +111,6 @@ def test_a_copy_of_the_file_of_any_built_in_model_loads_also_in_plain_python():
     for cls in CATALOG.values():
         copy = shutil.copy(sys.modules[cls.__module__].__file__, ".")
         assert load_model(f"{copy}:{cls.__name__}").model.title == runpy.run_path(copy)[cls.__name__].title == cls.title
-
-
-def test_the_page_of_jang_has_its_released_digest():
-    assert model_digest(Jang()) == "code-b32fe2f938cff988"
 
 
 @pytest.mark.slow

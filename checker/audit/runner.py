@@ -21,7 +21,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from precede.checker.core.loading.digest import list_digests, model_digest
+from precede.checker.core.loading.digest import model_digest
 from precede.checker.core.loading.user_files import UserFiles, record_user_files
 from precede.checker.runtime.step_records import locate_steps
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
@@ -222,8 +222,7 @@ def _open_store(request: AuditRequest, logs: Sequence[Log], user_files: UserFile
     """Open the folder of --out, if there is one."""
     if not request.out:
         return None
-    digests = list_digests(load_replayable_model(request.algorithm).model) if request.algorithm else []
-    return AuditStore(request.out, describe_inputs(request, logs), digests, user_files)
+    return AuditStore(request.out, describe_inputs(request, logs), user_files)
 
 
 def _find_logs_with_steps(request: AuditRequest, logs: Sequence[Log]) -> dict[int, Path]:

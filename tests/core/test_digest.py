@@ -1,10 +1,9 @@
-"""A model's digest changes with its code and with nothing else, and the digests of releases stay valid."""
+"""A model's digest changes with its code and with nothing else, and an old digest shows no change."""
 
 import json
 import os
 import shutil
 import subprocess
-import sys
 import warnings
 from pathlib import Path
 
@@ -12,7 +11,8 @@ import pytest
 
 from precede import audit, read_trace
 from precede.checker.core.loading import digest, load_model
-from precede.checker.core.loading.digest import MODELS_FOLDER, has_digest, hash_code, model_digest
+from precede.checker.core.loading.digest import MODELS_FOLDER, hash_code, is_known_to_differ, model_digest
+from precede.checker.support.errors import UsageError
 from precede.models.catalog import CATALOG
 
 RELEASED = Path(__file__).parents[1] / "released"
@@ -96,7 +96,7 @@ def test_a_class_without_methods_counts_too(tmp_path):
 
 def test_the_digest_of_a_users_model_is_pinned(digest_of_edit):
     """Traces and folders store it, so it must never change."""
-    assert digest_of_edit() == "code-dd07b4038ce63dcc"
+    assert digest_of_edit() == "code-2-ee91dca025508c80"
     assert hash_code(PORTABLE_MODELS.read_bytes()) == "83842ddeb580beed"
 
 
@@ -110,40 +110,35 @@ def test_pythons_warnings_are_not_repeated_and_change_nothing():
         assert hash_code(rb'pattern = "\d"') == hash_code(rb'pattern = r"\d"')
 
 
-@pytest.mark.parametrize("name", ["rst", "bss"], ids=["rewritten", "not rewritten"])
-def test_a_built_in_model_keeps_its_released_digest_until_its_code_changes(name, tmp_path, monkeypatch):
-    file, text = tmp_path / f"{name}.py", (MODELS_FOLDER / f"{name}.py").read_text("utf-8")
-    files = {tmp_path / each.name for each in digest.find_source_files(CATALOG[name]())}
-    for each in files:
-        shutil.copy(MODELS_FOLDER / each.name, each)
-    monkeypatch.setattr(digest, "MODELS_FOLDER", tmp_path)
-    monkeypatch.setattr(digest, "_collect_files", lambda namespaces: files)
-    file.write_text(text.replace('"""', '"""Corrected. ', 1) + "# a comment\n", "utf-8")
-    assert model_digest(CATALOG[name]()) == DIGESTS[name]
-    file.write_text(text.replace(" + 1", " + 2"), "utf-8")
-    assert not has_digest(CATALOG[name](), DIGESTS[name])
+def test_the_digest_of_a_built_in_model_follows_its_own_code_and_not_the_interface(tmp_path, monkeypatch):
+    model = CATALOG["rst"]()
+    before = model_digest(model)
+    copies = {Path(shutil.copy(file, tmp_path)) for file in digest.find_source_files(model)}
+    monkeypatch.setattr(digest, "INTERFACE_FILE", tmp_path / "interface.py")
+    monkeypatch.setattr(digest, "find_source_files", lambda _: copies)
+    (tmp_path / "interface.py").write_text("another_hook = None")
+    assert not is_known_to_differ(model, before)
+    (tmp_path / "rst.py").write_text((MODELS_FOLDER / "rst.py").read_text("utf-8").replace(" + 1", " + 2"), "utf-8")
+    assert is_known_to_differ(model, before)
 
 
-@pytest.mark.slow
-@pytest.mark.every_change
-def test_built_in_models_have_the_digests_of_the_release():
-    """If this fails after a change of code, see "Editing a model" in docs/contributing.md."""
-    released = {name: value for name, value in DIGESTS.items() if ".py" not in name}
-    assert {name: model_digest(load_model(name).model) for name in released} == released
+@pytest.mark.parametrize("release", ["0.11-865e979f", "0.14-2bb22f6c"], ids=["of the text", "of the code"])
+def test_the_digest_of_a_release_does_not_make_an_unchanged_model_seem_changed(release):
+    stored = read_trace(RELEASED / release / "buffered-trace.json").digest
+    model = load_model(f"{RELEASED / release / 'buffered.py'}:Buffered").model
+    assert stored != model_digest(model) and not is_known_to_differ(model, stored)
 
 
-@pytest.mark.parametrize(
-    "release", ["0.9-adc1aefa", "0.10-af6c6dc9", "0.11-865e979f", "0.12-2b086250", "0.13-5302a803", "0.14-2bb22f6c"]
-)
-@pytest.mark.parametrize("name", ["thrifty", "buffered"])
-def test_a_released_trace_knows_the_users_unchanged_file(release, name, monkeypatch):
-    monkeypatch.chdir(RELEASED / release)
-    monkeypatch.syspath_prepend(RELEASED / release)
-    monkeypatch.delitem(sys.modules, "clocks", raising=False)
-    trace = read_trace(f"{name}-trace.json")
-    model = load_model(trace.model).model
-    sys.modules.pop("clocks", None)
-    assert has_digest(model, trace.digest) and model_digest(model).startswith("code-")
+def test_a_released_audit_with_a_built_in_model_is_computed_again(tmp_path):
+    def run_audit(model):
+        return audit(SAMPLES / "log.ndjson", model=model, out=tmp_path).json["taken_from_out"]
+
+    run_audit("rst")
+    with pytest.raises(UsageError, match="`model` changed"):
+        run_audit("ks")
+    manifest = json.loads((tmp_path / "audit.json").read_text())
+    (tmp_path / "audit.json").write_text(json.dumps(manifest | {"model": DIGESTS["rst"]}))
+    assert run_audit("rst") == 0
 
 
 def test_a_released_audit_with_a_users_model_is_computed_again(tmp_path, monkeypatch):

@@ -5,17 +5,14 @@ docs/guides/checking.md has larger examples, and the random models compare every
 
 from __future__ import annotations
 
-import json
 from dataclasses import dataclass
 from operator import attrgetter, methodcaller
-from pathlib import Path
 
 import pytest
 
 from precede import check, explore
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
-from precede.checker.core.loading.digest import model_digest
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_hooks import find_hooks
 from precede.checker.core.result import SendEvent
@@ -301,12 +298,6 @@ def test_a_simulation_checks_a_set_as_a_whole_and_refuses_optional_steps():
     assert count_early(Batches()) == 0 < count_early(Batches(as_set=0))
     with pytest.raises(UsageError, match="optional steps"):
         count_early(MayIdle())
-
-
-def test_a_changed_interface_leaves_the_digests_of_stored_results_unchanged():
-    stored = json.loads((Path(__file__).parents[1] / "released" / "0.5-90b4871" / "trace.json").read_text())
-    readings = [id + letter for id, letter in stored["readings"].items()]
-    assert model_digest(load_model(stored["model"], readings).model) == stored["digest"]
 
 
 class NewestFirst(Model):

@@ -14,7 +14,7 @@ import pytest
 
 from precede.checker.cli import run
 from precede.checker.core.loading import load_model
-from precede.checker.core.loading.digest import has_digest, model_digest
+from precede.checker.core.loading.digest import model_digest
 from precede.checker.programs.model import Program
 from precede.checker.spark import session
 from precede.checker.support import portable, shell
@@ -188,15 +188,13 @@ def test_on_windows_advice_and_commands_need_no_posix_shell(windows_shell, capsy
     assert f'  precede trace html "{trace}" --open' in capsys.readouterr().out.splitlines()
 
 
-def test_line_ends_change_no_digest_and_a_released_one_is_still_known(tmp_path):
+def test_line_ends_change_no_digest(tmp_path):
     file, digests = tmp_path / "mine.py", []
     for line_end in ("\n", "\r\n"):
         file.write_text(MODEL.format("pass"), newline=line_end)
         model = load_model(str(file)).model
         digests.append((model_digest(model), Program(f'python "{file}"').digest))
     assert digests[0] == digests[1]
-    assert not has_digest(model, "0" * 16)
-    assert has_digest(model, "e798310aec0904cb") and has_digest(model, "377a4b9bbfe3ad4a")  # of 0.11 and of 0.10
 
 
 def test_a_folder_that_cannot_be_deleted_loses_no_result(monkeypatch, tmp_path):

@@ -23,6 +23,7 @@ from typing import Any
 import pyarrow as pa
 from pyarrow import parquet
 
+from precede.checker.core.loading.digest import is_old_digest
 from precede.checker.core.loading.user_files import UserFiles
 from precede.checker.spark import storage
 from precede.checker.spark.replacement import NEXT_FOLDER, RESTART_NOTE, replace_result
@@ -44,21 +45,15 @@ SUMMARY_FIELDS = ("verdict", "processes", "events", "messages", "copies", "undel
 class AuditStore:
     """The output folder of an audit. Opening an existing folder resumes the audit where it stopped."""
 
-    def __init__(
-        self, folder: StoragePath, inputs: dict[str, Any], model_digests: Sequence[str] = (),
-        user_files: UserFiles | None = None,
-    ) -> None:  # fmt: skip
-        """Open the folder. Raises UsageError if it holds something else, EnvironmentProblem if it is not writable.
-
-        An earlier release may have recorded the model of `inputs` by any of `model_digests`.
-        """
+    def __init__(self, folder: StoragePath, inputs: dict[str, Any], user_files: UserFiles | None = None) -> None:
+        """Open the folder. Raises UsageError if it holds something else, EnvironmentProblem if it is not writable."""
         self.out = folder
         self.folder = folder  # where this audit writes
         self.inputs = inputs
         self.user_files = user_files or UserFiles()
         self.notes: list[str] = []  # why unfinished work was not resumed
         try:
-            self._require_same_audit(model_digests)
+            self._require_same_audit()
             if (folder / INPUTS_FILE).is_file() and not self._try_to_resume():
                 self.folder = folder / NEXT_FOLDER
             if self.folder == folder or not self._try_to_resume():
@@ -72,14 +67,16 @@ class AuditStore:
             raise EnvironmentProblem(f"--out {folder}: {error.strerror}") from None
         self._write_inputs()
 
-    def _require_same_audit(self, model_digests: Sequence[str]) -> None:
+    def _require_same_audit(self) -> None:
         if self.out.exists() and not self.out.is_dir():
             raise UsageError(f"--out {self.out}: not a folder")
         if (self.out / INPUTS_FILE).is_file():
             stored = _read_inputs(self.out)
             was_built_in = "origin" in stored and not stored.get("user_code")
             may_be_edited = self.user_files.has_code and "model" in stored and not was_built_in
-            if may_be_edited or stored.get("model") in model_digests:
+            # The digest of an earlier release cannot tell which model it was, so that audit is computed again.
+            may_be_same = self.inputs["model"] and is_old_digest(stored.get("model"))
+            if may_be_edited or may_be_same:
                 stored["model"] = self.inputs["model"]
             if difference := find_other_input(stored, self.inputs):
                 raise UsageError(

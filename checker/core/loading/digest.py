@@ -1,14 +1,13 @@
 """A digest of a model's code. Results, traces and folders store it, to detect later changes of the model.
 
-Docstrings, comments, layout and the version of Python do not count. Releases up to 0.11 hashed the text of the files,
-and what they stored stays valid in two ways. A built-in file that still has its released code is represented by its
-released text, so built-in models keep their digests. For a user's model, `list_digests` also computes the old digest.
+Docstrings, comments, layout and the version of Python do not count.
 """
 
 from __future__ import annotations
 
 import ast
 import hashlib
+import json
 import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import fields
@@ -22,7 +21,6 @@ from precede.checker.imports.namespaces import is_class, is_module, read_namespa
 from precede.checker.imports.records import RECORDS, find_home
 from precede.checker.support.files import normalize_line_ends
 from precede.models import Model
-from precede.models.released import read_released_text
 from precede.models.syntax import describe_syntax
 from ..code.reach import is_standard_module
 from ..external import ExternalProgram
@@ -36,20 +34,10 @@ UNDIGESTED = {
     for name in ("attribute_uses", "introspection", "references", "released", "syntax", "validation")
 }
 """Files that no model runs. A user's file reaches them all the same if it imports the package as a whole."""
-EQUIVALENT_SOURCES = {
-    "gk.py": "83a787d677761b20",
-    "jang.py": "ba9ccf8043131954",
-    "ks.py": "d0ca636c021d5f32",
-    "prs.py": "e87700c944f2a9ad",
-    "rst.py": "e8e14d834257c055",
-    "sa.py": "aed71d4e04d0d1d1",
-}
-"""For each built-in file whose code was rewritten, the `hash_code` of the code that behaves like the released one.
-tests/models/test_rewritten_models.py compares the two."""
-EARLIER_HASHES = {"a9a1784e0af70809": "bf73825a77c8fb26"}
-"""The `hash_code` of one_page/jang.py, with that in 0.13. It has gained only its facts, which change no step."""
-CODE_PREFIX = "code-"
-"""Marks a digest that cannot be compared with one of a release up to 0.11."""
+INTERFACE_FILE = MODELS_FOLDER / "interface.py"
+"""It holds no algorithm, so a new hook in it changes no model's digest."""
+DIGEST_PREFIX = "code-2-"
+"""Marks the way in which a digest was computed. Those of releases up to 0.15 lack it, and cannot be compared."""
 
 
 def model_result_fields(loaded: LoadedModel) -> dict[str, Any]:
@@ -74,37 +62,30 @@ def _format_setting(value: Any) -> str:
 
 def model_digest(model: Model) -> str:
     """Return a text that changes with the model's code, its parameters and its readings (the selected interpretations
-    of ambiguous steps of its paper): sixteen hexadecimal digits, after `CODE_PREFIX` unless all its code is released.
+    of ambiguous steps of its paper): sixteen hexadecimal digits, after `DIGEST_PREFIX`.
 
     The code is that in the file of the model's class, and in every file beside it (or among the built-in models) that
     it uses.
     """
     if isinstance(model, ExternalProgram):
         return model.digest
-    prefix, contents = "", {}
-    for file in find_source_files(model):
-        if released := _find_released_text(file):
-            contents[file] = released
-        else:
-            code_hash = hash_code(_read_loaded_text(model, file))
-            contents[file] = EARLIER_HASHES.get(code_hash, code_hash).encode()
-            prefix = CODE_PREFIX
-    return prefix + _hash_model(model, contents)
+    files = find_source_files(model) - {INTERFACE_FILE}
+    # Files in two folders may have one name. Their code then decides the order, since folders can be moved.
+    hashes = sorted((file.name, hash_code(_read_loaded_text(model, file))) for file in files)
+    described = json.dumps([_format_configuration(model), hashes])
+    return DIGEST_PREFIX + hashlib.sha256(described.encode()).hexdigest()[:16]
 
 
-def list_digests(model: Model) -> list[str]:
-    """Return `model_digest`, and the digests that releases up to 0.11 gave the model if its files had today's text."""
-    if isinstance(model, ExternalProgram):
-        return [model.digest]
-    files = _collect_files(_model_globals(model))  # they overlooked the file of a class without methods
-    texts = {file: _find_released_text(file) or _read_loaded_text(model, file) for file in files}
-    normalized = {file: normalize_line_ends(text) for file, text in texts.items()}  # up to 0.10, line ends counted
-    return [model_digest(model), _hash_model(model, normalized), _hash_model(model, texts)]
+def is_old_digest(stored: object) -> bool:
+    """Return whether a stored value is a model's digest that a release up to 0.15 computed."""
+    return isinstance(stored, str) and not stored.startswith(DIGEST_PREFIX)
 
 
-def has_digest(model: Model, digest: str) -> bool:
-    """Return whether a stored digest is that of this model, whichever release stored it."""
-    return digest in list_digests(model)
+def is_known_to_differ(model: Model, stored: str | None) -> bool:
+    """Return whether a stored digest shows that the model has changed since. A missing or an old one shows nothing."""
+    if stored is None or (is_old_digest(stored) and not isinstance(model, ExternalProgram)):
+        return False
+    return stored != model_digest(model)
 
 
 def _read_loaded_text(model: Model, file: Path) -> bytes:
@@ -112,32 +93,6 @@ def _read_loaded_text(model: Model, file: Path) -> bytes:
     scope = find_scope(model)
     source = RECORDS[scope.modules[file]].source if scope and file in scope.modules else None
     return file.read_bytes() if source is None else source
-
-
-def _hash_model(model: Model, contents: Mapping[Path, bytes]) -> str:
-    hasher = hashlib.sha256(_format_configuration(model).encode())
-    # Files in two folders may have one name. Their contents then decide the order, since folders can be moved.
-    for name, content in sorted((file.name, content) for file, content in contents.items()):
-        hasher.update(name.encode() + b"\0" + content + b"\0")
-    return hasher.hexdigest()[:16]
-
-
-def _find_released_text(file: Path) -> bytes | None:
-    """Return the released text of a built-in file, unless its code has changed since; None for any other file."""
-    released = read_released_text(file.name) if file.parent == MODELS_FOLDER else None
-    if released is None:
-        return None
-    text = make_imports_relative(file.read_bytes())
-    # The interface holds no algorithm, so a new hook in it changes no model.
-    if text == released or file.name == "interface.py":
-        return released
-    expected = EQUIVALENT_SOURCES.get(file.name) or hash_code(make_imports_relative(released))
-    return released if hash_code(text) == expected else None
-
-
-def make_imports_relative(text: bytes) -> bytes:
-    """Return a built-in file with its imports as in releases. They are absolute now, so that a copy of it works."""
-    return text.replace(b"\nfrom precede.models.", b"\nfrom .")
 
 
 @lru_cache(maxsize=256)

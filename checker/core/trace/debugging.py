@@ -21,7 +21,7 @@ from precede.checker.support.signals import on_interrupt
 from precede.models import Model
 from ..code.bytecode import restore_code
 from ..code.source import MissingSource, read_source
-from ..loading.digest import has_digest
+from ..loading.digest import is_known_to_differ
 from ..loading.model_frames import calls_model
 from ..loading.user_code import raise_if_stop
 from ..model_calls import ModelCalls, Validated
@@ -56,7 +56,7 @@ def debug_step(trace: Trace, model: str | None, number: int | None) -> str:
     if not 0 <= number <= len(events):
         raise UsageError(f"--step {number}: the trace has the steps 0 (the start) to {len(events)}")
     calls = _DebuggedCalls(load_trace_model(trace, model), trace.bounds)
-    if trace.digest is not None and not has_digest(calls.loaded.model, trace.digest):
+    if is_known_to_differ(calls.loaded.model, trace.digest):
         notify("the model was changed since the run was recorded, so its values may differ from those of the trace")
     calls.step = f"step {number} ({printable(labels[number])})"
     try:

@@ -30,7 +30,7 @@ from ..explanation.reasons import add_explanations
 from ..external import NO_FAILURE, PROGRAM_MODEL_NAME, ExternalProgram
 from ..job_result import JobResult
 from ..loading import LoadedModel, load_model
-from ..loading.digest import has_digest
+from ..loading.digest import is_known_to_differ
 from ..loading.model_frames import limit_model_calls
 from ..loading.prints import redirect_stdout_to_stderr
 from ..loading.user_code import format_exception, raise_if_stop
@@ -151,7 +151,7 @@ def replay(trace: Trace, model: str | ExternalProgram | LoadedModel | None = Non
         found = _replay_and_compare(trace, run)
         if found.finished and trace.failing_step and trace.failing_step.event is not None:
             _retry_failing_step(trace.failing_step.event, run, found)
-    is_changed = trace.digest is not None and not has_digest(loaded.model, trace.digest)
+    is_changed = is_known_to_differ(loaded.model, trace.digest)
     return _build_result(trace, found, _violation_status(trace, run, found), is_changed)
 
 

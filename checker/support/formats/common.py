@@ -16,8 +16,8 @@ CheckVerdict = Literal["holds", "violated", "incomplete", "not applicable"]
 
 TOOL_FIELD = 'the version that wrote it, such as "precede 0.2.0"'
 DIGEST_FIELD = (
-    'a hash of the code, readings and parameters of the model; for a model of the user it begins with "code-", unless '
-    "a release up to 0.11 wrote it, in which docstrings and comments counted too"
+    'a hash of the code, readings and parameters of the model; it begins with "code-2-", unless it is that of a '
+    "program, or a release up to 0.15 computed it in another way"
 )
 
 
