@@ -75,7 +75,7 @@ class AuditStore:
             was_built_in = "origin" in stored and not stored.get("user_code")
             may_be_edited = self.user_files.has_code and "model" in stored and not was_built_in
             # The digest of an earlier release cannot tell which model it was, so that audit is computed again.
-            may_be_same = self.inputs["model"] and is_old_digest(stored.get("model"))
+            may_be_same = self.inputs.get("model") and is_old_digest(stored.get("model"))
             if may_be_edited or may_be_same:
                 stored["model"] = self.inputs["model"]
             if difference := find_other_input(stored, self.inputs):
