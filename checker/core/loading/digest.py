@@ -30,8 +30,7 @@ from .prints import user_code_lock
 
 MODELS_FOLDER = Path(models.__file__ or "").resolve().parent
 UNDIGESTED = {
-    MODELS_FOLDER / f"{name}.py"
-    for name in ("attribute_uses", "introspection", "references", "released", "syntax", "validation")
+    MODELS_FOLDER / f"{name}.py" for name in ("attribute_uses", "introspection", "references", "syntax", "validation")
 }
 """Files that no model runs. A user's file reaches them all the same if it imports the package as a whole."""
 INTERFACE_FILE = MODELS_FOLDER / "interface.py"
