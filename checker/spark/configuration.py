@@ -123,11 +123,7 @@ def choose_settings(job: str, master: str, memory: int, scratch: Path, user: dic
     if is_on_this_machine(master):
         defaults |= {"spark.driver.host": "127.0.0.1", "spark.driver.bindAddress": "127.0.0.1"}
     if master.startswith("local"):
-        defaults |= {
-            "spark.ui.enabled": "false",
-            "spark.local.dir": str(scratch),
-            "spark.executor.extraJavaOptions": java,
-        }
+        defaults |= {"spark.local.dir": str(scratch), "spark.executor.extraJavaOptions": java}
     unset = {name: value for name, value in defaults.items() if name not in user}
     return unset if memory == DEFAULT_MEMORY else unset | heaps
 

@@ -45,6 +45,8 @@ SQL_SETTINGS = {
     "spark.sql.execution.arrow.pyspark.enabled": "true",
     **STRICT_READ_SETTINGS,
 }
+WEB_PAGE = "spark.ui.enabled"
+"""Off unless the user sets it, since anyone who reaches the page can read the settings and kill jobs."""
 DRIVER_PYTHON = "PYSPARK_DRIVER_PYTHON"
 """The variable from which Spark's start script takes the Python that has PySpark."""
 
@@ -164,7 +166,9 @@ def _start(job: str, master: str | None, memory: int, settings: dict[str, str]) 
         try:
             if not has_java:
                 _launch_java(config, errors.fileno())
-            session = SparkSession.builder.config(map=dict(config)).getOrCreate()
+            # Only the Java process knows all of the user's settings, such as those in Java's own options.
+            has_web_page = internals.read_submitted_settings().get(WEB_PAGE, "false")
+            session = SparkSession.builder.config(map={WEB_PAGE: has_web_page, **config}).getOrCreate()
         except (PySparkException, Py4JError, RuntimeError, OSError, ValueError) as error:
             errors.seek(0)
             stderr_lines = errors.read().decode(errors="replace").splitlines()

@@ -129,16 +129,16 @@ def test_flags_win_over_submit_arguments_and_those_over_the_defaults_file(defaul
     }  # fmt: skip
 
 
-def test_a_cluster_keeps_its_user_interface_and_the_heap_of_its_driver(tmp_path) -> None:
-    names = ("spark.ui.enabled", "spark.driver.memory", "spark.executor.memory")
+def test_a_cluster_keeps_the_heap_of_its_driver(tmp_path) -> None:
+    names = ("spark.driver.memory", "spark.executor.memory")
 
     def choose(master: str, memory: int, user: dict[str, str]) -> list[str | None]:
         return list(map(choose_settings("audit", master, memory, tmp_path, user).get, names))
 
-    assert choose("local[2]", 2**30, {}) == ["false", "1024m", "1024m"]
-    assert choose("yarn", 2**30, {}) == [None, None, "1024m"]
-    assert choose("yarn", DEFAULT_MEMORY, {"spark.executor.memory": "8g"}) == [None, None, None]
-    assert choose("yarn", 2**30, {"spark.executor.memory": "8g"}) == [None, None, "1024m"]
+    assert choose("local[2]", 2**30, {}) == ["1024m", "1024m"]
+    assert choose("yarn", 2**30, {}) == [None, "1024m"]
+    assert choose("yarn", DEFAULT_MEMORY, {"spark.executor.memory": "8g"}) == [None, None]
+    assert choose("yarn", 2**30, {"spark.executor.memory": "8g"}) == [None, "1024m"]
 
 
 @pytest.mark.external
@@ -146,6 +146,24 @@ def test_a_session_has_the_settings_of_the_defaults_file(defaults_file) -> None:
     with spark_session("tests") as session:
         found = [session.conf.get(f"spark.{name}") for name in ("master", "executor.memory", "app.name")]
     assert found == ["local[3]", "900m", "night run"]
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(
+    "variables",
+    [
+        {},
+        {"PYSPARK_SUBMIT_ARGS": "--conf spark.ui.enabled=true pyspark-shell"},
+        {"SPARK_SUBMIT_OPTS": "-Dspark.ui.enabled=true"},
+    ],
+    ids=["default", "setting", "Java option"],
+)
+def test_the_web_page_is_on_only_if_the_user_asks_for_it(variables, tmp_path) -> None:
+    script = """from precede.checker.spark.session import spark_session
+with spark_session("tests", "local[1]") as session: print(session.sparkContext.uiWebUrl)"""
+    environment = os.environ | {"SPARK_CONF_DIR": str(tmp_path)} | variables
+    address = subprocess.check_output([sys.executable, "-c", script], env=environment, text=True, timeout=600)
+    assert address.startswith("http://" if variables else "None")
 
 
 @pytest.mark.parametrize(
@@ -172,7 +190,8 @@ from precede.checker.spark.session import spark_session
 print("resolved", resolve_master(None))
 with spark_session("tests") as session:
     print("ours", session.sparkContext.master, session.conf.get("spark.executor.memory"))
-print("theirs", SparkSession.builder.getOrCreate().sparkContext.appName)
+    print("web page", session.sparkContext.uiWebUrl)
+print("theirs", SparkSession.builder.config("spark.ui.enabled", "false").getOrCreate().sparkContext.appName)
 """
 
 
@@ -181,12 +200,12 @@ def test_spark_submit_chooses_the_master_and_keeps_its_java_process(tmp_path) ->
     import pyspark
 
     (script := tmp_path / "job.py").write_text(SUBMITTED)
-    settings = ["spark.executor.memory=700m", "spark.driver.host=127.0.0.1", "spark.ui.enabled=false"]
+    settings = ["spark.executor.memory=700m", "spark.driver.host=127.0.0.1"]
     command = [Path(pyspark.__file__).with_name("bin") / "spark-submit", "--master", "local[3]"]
     command += [*(word for setting in settings for word in ("--conf", setting)), script]
     environment = os.environ | {"PYSPARK_PYTHON": sys.executable, "PYSPARK_DRIVER_PYTHON": sys.executable}
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=600)
-    expected = {"resolved local[3]", "ours local[3] 700m", "theirs job.py"}
+    expected = {"resolved local[3]", "ours local[3] 700m", "web page None", "theirs job.py"}
     assert done.returncode == 0 and expected <= set(done.stdout.splitlines()), done.stdout + done.stderr
 
 
