@@ -14,8 +14,7 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from precede.checker.core.external import NO_FAILURE as NO_FAILURE
-from precede.checker.core.external import excerpt
+from precede.checker.core.external import NO_FAILURE, excerpt
 from precede.checker.core.loading.named_files import run_file
 from precede.checker.core.loading.prints import redirect_stdout_to_stderr
 from precede.checker.core.loading.user_code import format_exception, format_names, raise_if_stop

@@ -10,13 +10,13 @@ import json
 import re
 import textwrap
 
+from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import printable
 from precede.checker.programs import Program
 from precede.checker.programs.protocol import read_time
 from precede.checker.support.errors import UsageError
 from .execution import list_moves
-from .invariants import NO_FAILURE
 from .scripts import assemble_script
 from .source import CLASS_MODEL, is_javascript, split_class_name
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import Literal, NamedTuple
 
 from precede.checker.core.bounds import ReplicaBounds
+from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.replay import ReplayResult
 from precede.checker.core.trace.text import pluralize
@@ -16,7 +17,7 @@ from precede.checker.support.errors import HOLDS, VIOLATED
 from .execution import Execution, ImpossibleMove, encode_view, list_moves
 from .histories import History
 from .instances import Replicas
-from .invariants import CONVERGENCE, LOCAL_EFFECT, NO_FAILURE, STABLE_RELOAD
+from .invariants import CONVERGENCE, LOCAL_EFFECT, STABLE_RELOAD
 from .source import open_trace_source
 
 Status = Literal["there", "gone", "not judged", "none recorded"]

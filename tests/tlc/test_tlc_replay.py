@@ -15,8 +15,9 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.semantics import Run
 from precede.checker.core.tla_specs import SPEC_MODULES, read_module
 from precede.checker.support.errors import SpecificationError
-from precede.checker.tlc.cross_check.mapping import TlaState, map_state
+from precede.checker.tlc.cross_check.mapping import map_state
 from precede.checker.tlc.cross_check.replay import get_full_state, trace_to_schedule
+from precede.checker.tlc.cross_check.state_mappings import TlaState
 
 MODELS_WITH_SPEC = [model for model, module in SPEC_MODULES.items() if read_module(module)]
 STEPS = 7

@@ -35,8 +35,6 @@ from .stored_inputs import explain_other_origin, find_other_input
 INPUTS_FILE = "audit.json"
 SUMMARY_FILE = "summary.json"
 TABLE_FILES = ("executions.parquet", "problems.parquet", "violations.parquet")
-SCRATCH_PREFIX = ".reading-"
-"""The name prefix of the temporary folders that a killed audit of an earlier release may have left."""
 MAX_FILES = 1000
 """The most diagrams, and the most ShiViz logs, to write as separate files. The parts contain all of them."""
 SUMMARY_FIELDS = ("verdict", "processes", "events", "messages", "copies", "undelivered", "early_deliveries")
@@ -60,7 +58,7 @@ class AuditStore:
                 storage.remove(folder / NEXT_FOLDER)
             self.parts = self.folder / "parts"
             self.parts.mkdir(parents=True, exist_ok=True)
-            for parent, pattern in ((self.parts, ".*"), (folder, f"{SCRATCH_PREFIX}*"), (folder, ".*.unfinished")):
+            for parent, pattern in ((self.parts, ".*"), (folder, ".*.unfinished")):
                 for leftover in list_entries(parent, pattern):
                     storage.remove(leftover)
         except OSError as error:

@@ -25,24 +25,14 @@ _INDEXED_CHANGE = re.compile(r" +[\w.]+(\[\d+\])+: ")
 """Matches a printed change of one element, such as " SENT[1][2]: 0 -> 1", which needs `PAPER_NUMBERING` below it."""
 
 
-def format_trace(trace: Trace, differences: bool = False, process: int | None = None) -> str:
-    """Format a trace with complete states or, with `differences`, with only the changes of each step.
-
-    `process` selects the steps of one process, numbered as in the whole run. Raises UsageError for a process that the
-    trace does not have.
-    """
-    return "\n".join([*heading_lines(trace), "", format_run(trace, differences, process)])
-
-
-def format_run(trace: Trace, differences: bool = False, process: int | None = None) -> str:
-    """Like `format_trace`, without the heading: initial states, steps, and the violation."""
-    return "\n".join(run_lines(trace, differences, process))
-
-
 def run_lines(
     trace: Trace, differences: bool = False, process: int | None = None, initial: bool = True, skipped: int = 0
 ) -> list[str]:
-    """Return the lines of `format_run`, without the first `skipped` steps, and with the `initial` states or without."""
+    """Return the lines of the `initial` states, of the steps after the first `skipped`, and of the violation.
+
+    With `differences`, a step shows only its changes. `process` selects the steps of one process, numbered as in the
+    whole run. Raises UsageError for a process that the trace does not have.
+    """
     processes = range(1, trace.bounds.processes + 1)
     if process is not None and process not in processes:
         raise UsageError(f"--process {process}: the processes of this trace are 1 to {trace.bounds.processes}")

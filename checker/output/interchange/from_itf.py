@@ -27,7 +27,7 @@ from precede.checker.support.files import read_text
 from precede.checker.support.formats import TRACE
 from precede.checker.tlc.common.values import Function, Value, function
 from precede.checker.tlc.common.values import record as tla_record
-from precede.checker.tlc.cross_check.mapping import TlaState
+from precede.checker.tlc.cross_check.state_mappings import TlaState
 from .itf import PARAMETERS, RENAMED_MARK, encode_process_states
 from .itf_names import rename_fields
 from .itf_types import infer_type

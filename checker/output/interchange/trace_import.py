@@ -28,8 +28,8 @@ from precede.checker.support.files import read_text
 from precede.checker.tlc.common.output import TlcOutput
 from precede.checker.tlc.common.values import Function, Value
 from precede.checker.tlc.cross_check.configuration import formula_to_property, require_specification
-from precede.checker.tlc.cross_check.mapping import TlaState
 from precede.checker.tlc.cross_check.replay import map_run_state, trace_to_schedule
+from precede.checker.tlc.cross_check.state_mappings import TlaState
 from precede.checker.tlc.traces.tla_trace import TlaTrace, trace_from_output
 from .from_itf import MAX_FILE_BYTES, is_precede_itf, parse_spec_states, read_itf, read_json, trace_from_precede_itf
 from .from_tlc import read_output, trace_from_itf, trace_from_json_dump

@@ -15,13 +15,14 @@ from math import inf
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
+from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import printable
 from precede.checker.support.errors import UsageError
 from precede.checker.support.subprocesses import CompletedProcess, run_process
 from precede.checker.support.version import TOOL
 from ..execution import Move, list_moves
-from ..invariants import NO_FAILURE, STABLE_RELOAD
+from ..invariants import STABLE_RELOAD
 from ..script_export import to_comment_text
 
 _METHOD_NAME = re.compile(r"[A-Za-z_$][\w$]*", re.ASCII)

@@ -12,14 +12,14 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from precede.checker.core.external import excerpt
+from precede.checker.core.external import NO_FAILURE, excerpt
 from precede.checker.core.trace.data import Trace
 from precede.checker.support.errors import HOLDS, INCOMPLETE
 from precede.checker.support.progress import join_with_and
 from precede.checker.support.subprocesses import TimeoutExpired
 from precede.checker.support.verdicts import append_restrictions
 from ..class_source import find_class_source, was_checked_here
-from ..invariants import CONVERGENCE, NO_FAILURE, STABLE_RELOAD
+from ..invariants import CONVERGENCE, STABLE_RELOAD
 from . import convert_test, write_bug_test
 from .calls import TEST_SECONDS, BugTest, Detail, plan_conclusion, read_probe, write_probe
 from .javascript_modules import adapt_to_file

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from precede.checker.core.external import excerpt
+from precede.checker.core.external import NO_FAILURE, excerpt
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.trace import Trace, Violation
 from precede.checker.programs import ProgramError
@@ -16,7 +16,7 @@ from precede.checker.programs.protocol import JUMP_NAMES
 from ..execution import Execution, ImpossibleMove
 from ..histories import History
 from ..instances import Replicas
-from ..invariants import CONVERGENCE, LOCAL_EFFECT, NO_FAILURE, STABLE_RELOAD, ReplicaStep, describe_difference
+from ..invariants import CONVERGENCE, LOCAL_EFFECT, STABLE_RELOAD, ReplicaStep, describe_difference
 from ..problem import ReplicaProblem
 from ..protocol import RELOAD_LINE, operation_line_with
 from .counterexamples import Counterexample, Counterexamples, Likeness, describe_features

@@ -12,10 +12,11 @@ import re
 from collections.abc import Iterable, Set
 from typing import Any, Literal, NamedTuple
 
+from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.trace import Trace
 from precede.checker.core.trace.replica_errors import is_comparison, is_panic
 from precede.checker.support.progress import counted, join_with_and
-from ..invariants import CONVERGENCE, NO_FAILURE, STABLE_RELOAD
+from ..invariants import CONVERGENCE, STABLE_RELOAD
 from ..problem import ReplicaProblem
 from .plans import JUMP, RELOAD, VALUES
 from .run_monitor import Failure, classify

@@ -10,10 +10,11 @@ from collections.abc import Callable, Sequence
 from operator import add, le, sub
 from typing import NamedTuple, TypeVar
 
+from precede.checker.core.external import NO_FAILURE
 from precede.checker.support.progress import counted, join_with_and
 from ..execution import Move
 from ..histories import History
-from ..invariants import LOCAL_EFFECT, NO_FAILURE, ReplicaStep
+from ..invariants import LOCAL_EFFECT, ReplicaStep
 from ..problem import ReplicaProblem
 
 UNBOUNDED = 10**6

@@ -19,11 +19,12 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Literal
 
+from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.trace import Trace, read_trace
 from precede.checker.core.trace.replica_errors import is_comparison
 from precede.checker.support.errors import UsageError
-from ..invariants import LOCAL_EFFECT, NO_FAILURE
+from ..invariants import LOCAL_EFFECT
 from ..problem import ReplicaProblem
 from .confirmation import Confirmer
 from .counterexamples import WRONG_VIEW, Counterexample, list_wrong_parts, name_symptom

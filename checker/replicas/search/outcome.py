@@ -9,6 +9,7 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.bounds import ReplicaBounds
+from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.result import RestrictionKind, Result
@@ -25,7 +26,6 @@ from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import OUT_OF_MEMORY, Stopped
 from precede.checker.support.verdicts import Verdict
 from ..instances import Replicas
-from ..invariants import NO_FAILURE
 from ..problem import ReplicaProblem
 from .confirmation import confirm_finding
 from .findings import Findings

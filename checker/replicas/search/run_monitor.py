@@ -10,9 +10,9 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from precede.checker.core.external import excerpt
+from precede.checker.core.external import NO_FAILURE, excerpt
 from ..execution import insert_duplicates
-from ..invariants import CONVERGENCE, LOCAL_EFFECT, NO_FAILURE, STABLE_RELOAD, ReplicaStep
+from ..invariants import CONVERGENCE, LOCAL_EFFECT, STABLE_RELOAD, ReplicaStep
 from ..knowledge import Content, Effect, Knowledge
 from ..problem import ReplicaProblem
 from .findings import Finding, Findings

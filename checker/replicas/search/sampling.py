@@ -19,6 +19,7 @@ from dataclasses import dataclass
 from math import inf
 from typing import NamedTuple
 
+from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.trace import Trace
 from precede.checker.core.trace.replica_errors import is_comparison, is_panic
@@ -26,7 +27,6 @@ from precede.checker.programs import ProgramError
 from precede.checker.support.clock import search_time
 from precede.checker.support.progress import counted
 from precede.checker.support.stop_reason import Stopped, StopReason, reason_of
-from ..invariants import NO_FAILURE
 from ..problem import ReplicaProblem
 from .call_shrinking import CallShrinker, has_hidden_choices
 from .confirmation import Confirmer

@@ -15,8 +15,9 @@ from collections.abc import Callable, Iterable, Iterator, Set
 from itertools import combinations, permutations
 from typing import NamedTuple
 
+from precede.checker.core.external import NO_FAILURE
 from precede.checker.programs.protocol import JUMP_NAMES
-from ..invariants import CONVERGENCE, LOCAL_EFFECT, NO_FAILURE, STABLE_RELOAD
+from ..invariants import CONVERGENCE, LOCAL_EFFECT, STABLE_RELOAD
 from ..problem import ReplicaProblem
 from .plans import END_OF_CHOICES, SUFFIXES, Plan, Step, deliver_rest, plain_value, remove_feature, restrict_to_channel
 from .players import Player

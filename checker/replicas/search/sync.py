@@ -16,12 +16,13 @@ from functools import partial
 from itertools import product
 from typing import NamedTuple
 
+from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.programs.protocol import receive_line
 from precede.checker.support.stop_reason import Stopped
 from ..execution import Move, require_valid_packets
 from ..histories import UNANSWERED, History
-from ..invariants import CONVERGENCE, NO_FAILURE, STABLE_RELOAD, list_own_operations
+from ..invariants import CONVERGENCE, STABLE_RELOAD, list_own_operations
 from ..problem import ReplicaProblem
 from ..protocol import RELOAD_LINE, operation_line
 from .findings import FAULT_OF_MOVE, ONE_JUMP, Faults, Findings, list_jumps, replace_item

@@ -18,11 +18,12 @@ from functools import partial, reduce
 from itertools import combinations, product
 from typing import NamedTuple
 
+from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.programs.protocol import receive_line
 from ..execution import Move, insert_duplicates, require_valid_packets
 from ..histories import History
-from ..invariants import CONVERGENCE, NO_FAILURE, STABLE_RELOAD, Invariant, ReplicaStep, list_own_operations
+from ..invariants import CONVERGENCE, STABLE_RELOAD, Invariant, ReplicaStep, list_own_operations
 from ..knowledge import Effect, Knowledge
 from ..problem import ReplicaProblem
 from ..protocol import RELOAD_LINE, operation_line

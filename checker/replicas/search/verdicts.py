@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.result import Counterexample, Detail, PropertyResult
 from precede.checker.core.trace import Trace
 from precede.checker.core.vacuity import Evidence, apply_evidence
@@ -14,7 +15,7 @@ from precede.checker.programs.control import CLOCK, CONTROLLED, NOTE, WARNING
 from precede.checker.support.progress import join_with_and
 from precede.checker.support.verdicts import Verdict
 from ..instances import Replicas
-from ..invariants import LOCAL_EFFECT, NO_FAILURE, STABLE_RELOAD
+from ..invariants import LOCAL_EFFECT, STABLE_RELOAD
 from ..problem import ReplicaProblem
 from .findings import Findings
 

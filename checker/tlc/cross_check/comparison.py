@@ -21,8 +21,9 @@ from precede.checker.search.explicit.decoding import FullState
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.verdicts import Verdict
 from ..common.values import Function, Process, TlaParseError, Value, format_value, function, parse_state
-from .mapping import TlaState, get_state_mapping, map_state
+from .mapping import get_state_mapping, map_state
 from .result import TlcResult
+from .state_mappings import TlaState
 from .unmatched_fields import DroppedFields, UnmatchedFields, find_unmatched_paths
 
 MAX_EXAMPLES = 3

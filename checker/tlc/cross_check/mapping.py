@@ -31,8 +31,7 @@ from precede.checker.search.explicit.decoding import FullState, PacketInTransit
 from precede.checker.support.errors import SpecificationError
 from precede.checker.support.job_caches import per_job
 from ..common.values import Function, Value, record
-from .state_mappings import STATE_MAPPINGS, StateMapping, map_message
-from .state_mappings import TlaState as TlaState
+from .state_mappings import STATE_MAPPINGS, StateMapping, TlaState, map_message
 
 FRAMEWORK_VARIABLES = ("network", "held", "events", "past")
 """The variables that every specification inherits."""

@@ -16,7 +16,8 @@ from precede.checker.core.semantics import Run
 from precede.checker.search.explicit.decoding import FullState, PacketInTransit, ProcessState
 from precede.checker.support.errors import SpecificationError
 from .comparison import iter_permutations
-from .mapping import TlaState, map_state
+from .mapping import map_state
+from .state_mappings import TlaState
 
 
 def trace_to_schedule(

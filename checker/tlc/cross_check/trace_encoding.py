@@ -23,8 +23,9 @@ from precede.checker.core.semantics import Run
 from precede.checker.core.tla_specs import SPEC_MODULES, collect_definitions
 from precede.models import Message
 from ..common.values import Function, Value, format_value
-from .mapping import TlaState, map_sent, map_state
+from .mapping import map_sent, map_state
 from .replay import get_full_state
+from .state_mappings import TlaState
 
 MAX_INLINE_LENGTH = 60
 """A value with more characters than this gets a definition of its own."""

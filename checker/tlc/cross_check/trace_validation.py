@@ -29,7 +29,7 @@ from ..common.process import OnProgress, TlcProcess, build_tlc_command, diagnose
 from ..common.values import Value, format_value
 from .comparison import read_dump
 from .configuration import format_configuration, require_specification, write_specification
-from .mapping import TlaState
+from .state_mappings import TlaState
 from .trace_encoding import FLAT_OPERATORS, FlatRun, ValueWriter, format_substitutions
 
 MODULE = "Validation"

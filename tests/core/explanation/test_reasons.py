@@ -18,11 +18,12 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Counterexample
 from precede.checker.core.trace import record_trace, write_trace
-from precede.checker.core.trace.text import PAPER_NUMBERING, format_trace
+from precede.checker.core.trace.text import PAPER_NUMBERING
 from precede.checker.papers.counterexample_files import FOLDER
 from precede.checker.support.errors import EnvironmentProblem
 from precede.models import Message, Model, Packet, Step
 from tests.common.fixtures.example_nodes import BUGS, node
+from tests.common.support.trace_text import format_trace
 
 CASES = Path(__file__).parents[2] / "cases" / "check"
 STYLES = CASES / "waiting_styles.py"

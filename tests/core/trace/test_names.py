@@ -9,9 +9,9 @@ from precede.checker.core.semantics.event_text import DisplayNames
 from precede.checker.core.trace.fields import TraceFormatError
 from precede.checker.core.trace.file import trace_to_json
 from precede.checker.core.trace.parser import parse_trace
-from precede.checker.core.trace.text import format_trace
 from precede.checker.render.renderer import draw_diagram
 from tests.common.fixtures.schedules import triangle_trace
+from tests.common.support.trace_text import format_trace
 
 SHOP = DisplayNames(("shop", "billing", "<mail>"), {(1, 1): "order 17", (1, 2): "charge", (2, 1): "invoice 18"})
 

@@ -15,10 +15,10 @@ import pytest
 from precede.checker.core.result import FaultEvent, InternalEvent, JointEvent, ReceiveEvent
 from precede.checker.core.trace import Violation
 from precede.checker.core.trace.signals import classes_as_kinds, stated_kind
-from precede.checker.core.trace.text import format_trace
 from precede.checker.core.trace.values import encode
 from tests.common.fixtures import toy_models as toys
 from tests.common.fixtures.toy_models import send, trace_of
+from tests.common.support.trace_text import format_trace
 
 
 def format_run(model, *events, violation=None, process=None, **bounds):

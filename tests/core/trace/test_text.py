@@ -12,9 +12,9 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.result import ReceiveEvent
 from precede.checker.core.trace import record_trace
-from precede.checker.core.trace.text import format_trace
 from precede.checker.support.errors import UsageError
 from tests.common.fixtures.schedules import TRIANGLE, calls_of, hostile_trace, random_trace, triangle_trace
+from tests.common.support.trace_text import format_trace
 
 BOUNDS = Bounds(3, 3)
 

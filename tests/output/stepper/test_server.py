@@ -23,7 +23,6 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.scenario import parse_scenario
 from precede.checker.core.trace.parser import parse_trace
 from precede.checker.core.trace.replay import replay
-from precede.checker.core.trace.text import format_trace
 from precede.checker.output.interchange.from_itf import read_itf, trace_from_precede_itf
 from precede.checker.output.interchange.itf import to_itf
 from precede.checker.output.interchange.python import to_python
@@ -35,6 +34,7 @@ from precede.checker.search.directed.scenario_export import format_scenario
 from precede.checker.support.errors import UsageError
 from tests.common.fixtures.schedules import calls_of, write_user_model
 from tests.common.support.platforms import needs_posix
+from tests.common.support.trace_text import format_trace
 
 BOUNDS = Bounds(3, 3)
 

@@ -25,11 +25,12 @@ from contextlib import suppress
 from itertools import islice
 from pathlib import Path
 
+from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.trace.data import Trace
 from precede.checker.support.subprocesses import TimeoutExpired
 from precede.checker.support.version import TOOL
 from ...class_source import ClassSource
-from ...invariants import CONVERGENCE, LOCAL_EFFECT, NO_FAILURE, STABLE_RELOAD
+from ...invariants import CONVERGENCE, LOCAL_EFFECT, STABLE_RELOAD
 from ...script_export import to_comment_text
 from .. import write_bug_test
 from ..calls import (
