@@ -27,7 +27,7 @@ def normalise_repr(text: str, arrange: Arrange = sorted) -> str:
 def are_equal(first: str, second: str) -> bool:
     """Return whether two texts show the same values, whatever the order of their sets and dicts."""
     try:
-        return normalise_repr(first) == normalise_repr(second)
+        return first == second or normalise_repr(first) == normalise_repr(second)
     except RecursionError:  # a peer's text may have any number of brackets
         return False
 
