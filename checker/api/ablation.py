@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING, Any
 from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.core.problem_options import AnyModel, ProblemOptions, Property
 from precede.checker.support.arguments import explain_arguments
-from precede.checker.support.earlier_files import report_earlier_files
 from precede.checker.support.options import FilePath, Section, build_options, option, option_like, validate
+from precede.checker.support.output_kinds import TRACE
 from precede.checker.support.progress import STARTING, ProgressLine, text_callback
+from .job_outputs import guard_outputs
 from .jobs import LimitOptions, library_call, probe_folder
 
 if TYPE_CHECKING:
@@ -51,7 +52,9 @@ class AblateOptions(ProblemOptions):
 
 def run_ablation(options: AblateOptions, progress: ProgressLine | None = None) -> AblationReport:
     """Search the model without each of its labelled steps in turn. Raises a PrecedeError for a mistake."""
-    probe_folder(options.trace_dir, "--trace-dir", "trace.json")
+    if options.trace_dir is not None:
+        earlier = [file.name for file in Path(options.trace_dir).glob("*-without-*.json")]
+        probe_folder(options.trace_dir, "--trace-dir", dict.fromkeys(["model-without-step.json", *earlier], TRACE))
     problem = options.build_problem()
     if options.sends is None and problem.bounds.sends > DEFAULT_SENDS:  # TotalOrder has a smaller default of its own
         problem = options.build_problem(sends=DEFAULT_SENDS)
@@ -94,5 +97,5 @@ def ablate(
     verdict is `incomplete` if the purpose of a step is undecided. A mistake raises a `PrecedeError`.
     """
     options = build_options(AblateOptions, locals())
-    with report_earlier_files(trace_dir), library_call():
+    with guard_outputs(locals()), library_call():
         return run_ablation(options)

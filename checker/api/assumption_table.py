@@ -17,7 +17,6 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.problem_options import AnyModel, Property
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
-from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.options import (
     FilePath,
     Integer,
@@ -28,10 +27,13 @@ from precede.checker.support.options import (
     several,
     validate,
 )
+from precede.checker.support.output_kinds import ASSUMPTIONS
+from precede.checker.support.outputs import has_signature, write_output
 from precede.checker.support.progress import STARTING, Progress, ProgressLine, format_progress, text_callback
 from precede.checker.support.verdicts import Verdict
 from precede.models.catalog import CATALOG
 from .check_options import CheckOptions
+from .job_outputs import guard_outputs
 from .jobs import label_models, library_call
 
 if TYPE_CHECKING:
@@ -140,16 +142,15 @@ def run_assumptions(
     from precede.checker.analyses.assumptions import STORED_TABLE, Table, read_table
 
     target = None if options.write is None else Path(options.write)
-    if target is not None:
-        require_writable(target, "--write")
     stored = read_table(STORED_TABLE)
-    output = read_table(target) if target is not None and target.exists() else Table()  # keeps the rows of other models
+    has_rows = target is not None and has_signature(target, ASSUMPTIONS)
+    output = read_table(target) if target is not None and has_rows else Table()  # keeps the rows of other models
     recompute = options.check or target is not None or options.sends is not None
     table, interrupted = _collect_cells(options, Table() if recompute else stored, progress)
     if target is not None:
         output.update(table.cells.values())
         output.tool = table.tool
-        write_text(target, output.as_text())
+        write_output(target, output.as_text(), ASSUMPTIONS, "--write")
     differences = table.differences(stored) if options.check else None
     return AssumptionsReport(table, differences, interrupted, table.find_unlisted_models(stored))
 
@@ -212,7 +213,7 @@ def assumptions(
     are shown, from the stored table. The options are those of `precede assumptions`. A mistake raises a `PrecedeError`.
     """
     options = build_options(AssumptionsOptions, locals() | {"models": several(models)})
-    with library_call():
+    with guard_outputs(locals()), library_call():
         result = run_assumptions(options)
     if result.interrupted:
         raise KeyboardInterrupt

@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from precede.checker.support.arguments import explain_arguments
-from precede.checker.support.earlier_files import report_earlier_files
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.hooks import problem_parsers
 from precede.checker.support.options import (
@@ -21,7 +20,9 @@ from precede.checker.support.options import (
     several,
     validate,
 )
+from precede.checker.support.output_kinds import TRACE
 from precede.checker.support.progress import ProgressLine, text_callback
+from .job_outputs import guard_outputs
 from .jobs import library_call, probe_folder
 from .proof import ProveOptions
 
@@ -60,12 +61,12 @@ class ClaimProofOptions:
 
 def run_claim_proofs(options: ClaimProofOptions, progress: ProgressLine | None = None) -> ClaimProofs:
     """Decide the claims. Raises a PrecedeError for a mistake; its `report` has the claims that were decided before."""
-    probe_folder(options.traces, "--traces", "trace.json")
     from precede.checker.prover.claim_proofs import ClaimProofs
     from precede.checker.prover.smtlib import prepare_folder
     from precede.checker.prover.solver_lock import exclusive_solver
 
     proofs = ClaimProofs(options.ids, options.seeds, options.formulas)
+    probe_folder(options.traces, "--traces", dict.fromkeys(proofs.trace_names, TRACE))
     if options.smt2 is not None:
         prepare_folder(options.smt2)
     folder = None if options.traces is None else Path(options.traces)
@@ -105,7 +106,7 @@ def prove_claims(
     open or the work was stopped, else `refuted` if one is false, else `proved`. A mistake raises a `PrecedeError`.
     """
     options = build_options(ClaimProofOptions, locals() | {"ids": several(ids)})
-    with report_earlier_files(traces), library_call():
+    with guard_outputs(locals()), library_call():
         proofs = run_claim_proofs(options)
         if smt2 is not None:
             save_claim_conditions(proofs, smt2)

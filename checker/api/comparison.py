@@ -17,12 +17,13 @@ from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.problem import Problem
 from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions
 from precede.checker.support.arguments import explain_arguments
-from precede.checker.support.earlier_files import report_earlier_files
-from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.hooks import page_renderers
 from precede.checker.support.options import Section, build_options, option, option_like, validate
+from precede.checker.support.output_kinds import PAGE
+from precede.checker.support.outputs import write_output
 from precede.checker.support.progress import STARTING, ProgressLine, text_callback
-from .jobs import LimitOptions, library_call, probe_page
+from .job_outputs import guard_outputs
+from .jobs import LimitOptions, library_call, require_page_name
 from .results import save_trace
 
 if TYPE_CHECKING:
@@ -85,10 +86,8 @@ class CompareOptions:
 
 def run_comparison(options: CompareOptions, progress: ProgressLine | None = None) -> ComparisonReport:
     """Run both models in every schedule that both allow. Raises a PrecedeError for a mistake."""
-    if options.trace is not None:
-        require_writable(Path(options.trace), "--trace")
     if options.html is not None:
-        probe_page(options.html, "--html")
+        require_page_name(options.html, "--html")
     from precede.checker.analyses.comparison import compare_models
     from precede.checker.analyses.comparison_report import ComparisonReport
 
@@ -102,7 +101,8 @@ def save_difference(report: ComparisonReport, options: CompareOptions) -> None:
     """Write the run to the first difference, if there is one, into the files `trace` and `html` of the options."""
     save_trace(report.trace, options.trace)
     if options.html is not None and report.trace is not None:
-        write_text(Path(options.html), page_renderers[-1](report))  # the viewer, a higher layer, is a callback
+        page = page_renderers[-1](report)  # the viewer, a higher layer, is a callback
+        write_output(options.html, page, PAGE, "--html")
 
 
 @explain_arguments
@@ -133,7 +133,7 @@ def compare(
     `trace` is the shortest run to a difference, or None. A mistake raises a `PrecedeError`.
     """
     options = build_options(CompareOptions, locals())
-    with report_earlier_files(trace, html), library_call():
+    with guard_outputs(locals()), library_call():
         report = run_comparison(options)
         save_difference(report, options)
     return report

@@ -25,9 +25,10 @@ from precede.checker.core.problem_options import (
 )
 from precede.checker.core.result import Result
 from precede.checker.support.arguments import explain_arguments
-from precede.checker.support.earlier_files import report_earlier_files
 from precede.checker.support.options import Section, build_options, option, option_like
+from precede.checker.support.output_kinds import EXPLORATION
 from precede.checker.support.progress import ProgressLine, text_callback
+from .job_outputs import guard_outputs
 from .jobs import LimitOptions, SparkOptions, library_call
 from .results import Checked, save_trace
 
@@ -69,11 +70,13 @@ def run_exploration(options: ExploreOptions, progress: ProgressLine | None = Non
 def _explore(options: ExploreOptions, user_files: UserFiles, progress: ProgressLine | None) -> JobResult:
     problem = options.build_problem()
     from precede.checker.search.outcome import CheckOutcome
+    from precede.checker.spark.explore.folder import PROBLEM_FILE
     from precede.checker.spark.explore.old_levels import lacks_default_settings, with_stored_properties
     from precede.checker.spark.session import to_spark_uri
-    from precede.checker.spark.storage import parse_storage_path
+    from precede.checker.spark.storage import parse_storage_path, require_own_files
 
     out = parse_storage_path(str(options.out), "--out")
+    require_own_files(out, {PROBLEM_FILE: EXPLORATION})
     to_spark_uri(out)  # raises now if Spark could not use this path
     # A search that is resumed must be about the same problem as its folder: an earlier release may have begun it with
     # the model's own parameters, and unless the user names properties, those of the folder count.
@@ -159,7 +162,7 @@ def explore(
     without it, Spark starts only for large levels or a cluster. Errors and signals are treated as in `check`.
     """
     options = build_options(ExploreOptions, locals())
-    with report_earlier_files(trace), library_call():
+    with guard_outputs(locals()), library_call():
         result = Checked.from_report(run_exploration(options))
         save_trace(result.trace, trace)
     return result

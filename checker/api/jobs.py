@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, is_dataclass
 from itertools import chain, count
@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from precede.checker.support.files import require_writable
 from precede.checker.support.options import (
     ByteCount,
     Duration,
@@ -22,6 +21,8 @@ from precede.checker.support.options import (
     refuse_options,
     validate,
 )
+from precede.checker.support.output_kinds import Kind
+from precede.checker.support.outputs import require_folder
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
@@ -116,20 +117,15 @@ def label_models(models: Iterable[Any]) -> dict[str, Any]:
     return labelled
 
 
-def probe_folder(folder: str | Path | None, flag: str, *names: str) -> None:
-    """Raise EnvironmentProblem unless files with these names can be written in the `folder` of `flag`, if given.
-
-    A long job calls this first, so that its result is not lost.
-    """
+def probe_folder(folder: str | Path | None, flag: str, kinds: Mapping[str, Kind]) -> None:
+    """Do `require_folder` for the `folder` of `flag`, if it is given. Raises EnvironmentProblem if it is missing."""
     if folder is not None:
         if not Path(folder).is_dir():
             raise EnvironmentProblem(f"{flag} {folder}: there is no such folder")
-        for name in names:
-            require_writable(Path(folder, name), flag)
+        require_folder(Path(folder), flag, kinds)
 
 
-def probe_page(file: str | Path, flag: str) -> None:
-    """Raise a PrecedeError if the file of `flag`, such as "--html", has no HTML suffix or cannot be written."""
+def require_page_name(file: str | Path, flag: str) -> None:
+    """Raise UsageError if the file of `flag`, such as "--html", has a suffix that is not that of HTML."""
     if Path(file).suffix.lower() not in ("", ".html", ".htm") or file == "-":
         raise UsageError(f"{flag} {file}: the page is HTML; name a file that ends in .html")
-    require_writable(Path(file), flag)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -17,16 +17,18 @@ from precede.checker.core.job_result import JobResult
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.loading.prints import redirect_stdout_to_stderr
 from precede.checker.core.problem_options import AnyModel, ProblemOptions
+from precede.checker.support import output_kinds as kinds
 from precede.checker.support.arguments import explain_arguments
-from precede.checker.support.earlier_files import report_earlier_files
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, ModelError, UsageError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.options import SEED, Integer, Number, Section, build_options, option, option_like, validate
+from precede.checker.support.outputs import require_folder
 from precede.checker.support.portable import refuse_in_browser
 from precede.checker.support.progress import ProgressLine, counted, text_callback
 from precede.checker.support.shell import format_command
 from precede.checker.support.verdicts import Verdict, append_restrictions, worst_exit_code
 from precede.models import Model
+from .job_outputs import guard_outputs
 from .jobs import LimitOptions, label_models, library_call
 from .results import save_trace
 
@@ -267,10 +269,13 @@ def _try_to_start(load: Callable[[], Model], processes: int) -> None:
 
 def _prepare_logs(folder: Path, processes: int) -> list[str]:
     """Create the folder, and return the log of each process. Raises UsageError if an audit would mix in old logs."""
+    from precede.checker.runtime.step_records import locate_steps
+
     logs = [folder / f"process-{process}.ndjson" for process in range(1, processes + 1)]
     if stale := set(folder.glob("process-*.ndjson")) - set(logs):
         raise UsageError(f"--out {folder}: {min(stale).name} is from a run with more processes; name another folder")
-    folder.mkdir(parents=True, exist_ok=True)
+    steps = {locate_steps(log).name: kinds.STEPS for log in logs}
+    require_folder(folder, "--out", {log.name: kinds.RUN_LOG for log in logs} | steps)
     return list(map(str, logs))
 
 
@@ -278,21 +283,19 @@ def _prepare_logs(folder: Path, processes: int) -> list[str]:
 def _protect_earlier_logs(logs: list[str]) -> Iterator[list[str]]:
     """Provide the paths at which to write these logs. An earlier run is replaced only if the block succeeds."""
     from precede.checker.runtime.step_records import locate_steps
-    from precede.checker.spark.replacement import NEXT_FOLDER, replace_result
-    from precede.checker.spark.storage import remove
 
     paths = [Path(log) for log in logs]
     if not any(path.is_file() for path in paths):
         yield logs
         return
-    working = paths[0].with_name(NEXT_FOLDER)
-    remove(working)
-    working.mkdir()
-    try:
-        yield [str(working / path.name) for path in paths]
-        replace_result(working.parent, [file.name for path in paths for file in (locate_steps(path), path)])
-    finally:
-        remove(working)
+    files = [file for path in paths for file in (locate_steps(path), path)]
+    with temporary_folder(".precede-", parent=paths[0].parent) as working:
+        yield [str(Path(working, path.name)) for path in paths]
+        for file in files:  # all leave first, so that even a killed process never mixes two runs
+            file.unlink(missing_ok=True)
+        for file in files:
+            with suppress(FileNotFoundError):  # its process was stopped before it wrote
+                Path(working, file.name).replace(file)
 
 
 @explain_arguments
@@ -318,7 +321,7 @@ def run(
     raises a `PrecedeError`.
     """
     options = build_options(LiveRunOptions, locals())
-    with report_earlier_files(trace), library_call():
+    with guard_outputs(locals()), library_call():
         result = run_live(options)
         save_trace(result.trace, trace)
     if result.run.stopped == "interrupted":

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Literal, get_args
 from precede.checker.core.problem_options import AnyModel, ProblemOptions
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
-from precede.checker.support.files import require_writable, temporary_folder, write_text
+from precede.checker.support.files import temporary_folder
 from precede.checker.support.hooks import page_renderers
 from precede.checker.support.options import (
     Duration,
@@ -32,9 +32,12 @@ from precede.checker.support.options import (
     option_like,
     refuse_options,
 )
+from precede.checker.support.output_kinds import PAGE
+from precede.checker.support.outputs import write_output
 from precede.checker.support.progress import ProgressLine, text_callback
 from precede.checker.support.shell import format_command
 from precede.checker.support.verdicts import Verdict
+from .job_outputs import require_job_outputs
 from .jobs import SparkOptions, library_call
 
 if TYPE_CHECKING:
@@ -182,8 +185,6 @@ class AuditOptions(SparkOptions):
     )
     frame: SparkFrame | None = None
     """The Spark DataFrame to audit. The only log is then a sample of its rows."""
-    json: str | Path | None = None
-    """The caller writes this file. Neither it nor `html` may be one of the logs."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -413,17 +414,13 @@ def run_audit(
     from precede.checker.audit.sequences.runner import audit_sequences
     from precede.checker.spark.storage import parse_storage_path
 
+    require_job_outputs({"logs": options.logs, "html": options.html})
     if options.follow:
         return _follow(options, on_line)
     out = parse_storage_path(str(options.out), "--out") if options.out else None
-    if options.html:
-        require_writable(Path(options.html), "--html")
     algorithm = ModelChoice(options.model, options.readings, options.settings) if options.model else None
     read_options = options.build_read_options()
     with locate_logs(options.logs, read_options) as paths:
-        outputs = {Path(target).resolve() for target in (options.html, options.json) if target}
-        if any(isinstance(path, Path) and path.resolve() in outputs for path in paths):
-            raise UsageError("--html or --json would overwrite a log; name another file")
         if options.sequence:
             rules = options.build_sequence_rules()
             cluster = Cluster(options.master, options.memory, options.spark, options.frame)
@@ -452,7 +449,8 @@ def run_audit(
         audited = runner.run_audit(request, text_callback(progress))
     result = AuditResult(audited.exit_code, audited, verbose=options.verbose)
     if options.html:
-        write_text(Path(options.html), page_renderers[-1](result))  # a hook, since pages belong to a higher layer
+        page = page_renderers[-1](result)  # a hook, since pages belong to a higher layer
+        write_output(options.html, page, PAGE, "--html")
     return result
 
 
@@ -471,8 +469,6 @@ def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> Aud
             on_line(lines[-1])
 
     log = options.logs[0] if options.logs else "-"
-    if options.json and "-" not in (log, options.json) and Path(options.json).resolve() == Path(log).resolve():
-        raise UsageError("--json would overwrite the log; name another file")
     name, chunks = ("stdin", stream_stdin()) if log == "-" else (log, stream_file(Path(log)))
     if options.sequence:
         reading, rules = options.build_read_options(), options.build_sequence_rules()

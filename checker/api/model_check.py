@@ -25,7 +25,6 @@ from precede.checker.core.property_records import MINIMALITY
 from precede.checker.core.report_limit import limit_report
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.clock import search_time
-from precede.checker.support.earlier_files import report_earlier_files
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.options import build_options
 from precede.checker.support.portable import use_workers
@@ -35,6 +34,7 @@ from precede.checker.support.verdicts import Verdict
 from precede.models import Model
 from .check_modes import run_special_mode
 from .check_options import CheckOptions, Engine, Mode, SearchOrder
+from .job_outputs import guard_outputs
 from .jobs import library_call
 from .results import Checked, save_other_traces, save_trace
 
@@ -307,7 +307,7 @@ def check(
     KeyboardInterrupt and SIGTERM ends the process.
     """
     options = build_options(CheckOptions, locals())  # as the first statement, it sees only the arguments
-    with report_earlier_files(trace), limit_report(options.time_limit):
+    with guard_outputs(locals()), limit_report(options.time_limit):
         try:
             with library_call():
                 report = run_check(options)

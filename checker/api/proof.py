@@ -16,12 +16,12 @@ from precede.checker.core.job_scope import job_scope
 from precede.checker.core.problem import DEFAULT_PROCESSES
 from precede.checker.core.problem_options import ProblemOptions, Property, build_problem, with_default_integrity
 from precede.checker.support.arguments import explain_arguments
-from precede.checker.support.earlier_files import report_earlier_files
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import Integer, Section, build_options, option, option_like, validate
 from precede.checker.support.progress import ProgressLine, text_callback
 from precede.checker.support.verdicts import Verdict
 from precede.models import Model
+from .job_outputs import guard_outputs
 from .jobs import LimitOptions, translate_os_errors
 from .results import Checked, save_trace
 
@@ -243,7 +243,7 @@ def prove(
     crash = int(crash) if isinstance(crash, bool) else crash
     options = build_options(ProveOptions, locals())
     # Not `library_call`: after Ctrl-C, the result is returned with the verdict `open`.
-    with report_earlier_files(trace), translate_os_errors(), job_scope():
+    with guard_outputs(locals()), translate_os_errors(), job_scope():
         outcome = run_proof(options)
         save_trace(outcome.trace, trace)
         if smt2 is not None:

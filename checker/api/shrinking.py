@@ -14,8 +14,11 @@ from typing import TYPE_CHECKING
 from precede.checker.programs import Program
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.options import Duration, build_options, option, option_like, refuse_options, validate
+from precede.checker.support.output_kinds import TRACE
+from precede.checker.support.outputs import Output
 from precede.checker.support.progress import ProgressLine, text_callback
 from precede.checker.support.stop_reason import raise_if_interrupted
+from .job_outputs import guard_outputs
 from .jobs import LimitOptions, library_call
 from .results import save_trace
 from .trace_replay import load_trace, open_subject
@@ -88,7 +91,12 @@ def shrink(
     shrink`, with the limits in seconds. A mistake raises a `PrecedeError`.
     """
     arguments = dict(locals())
-    with library_call(), open_subject(model, program=program, answer_limit=answer_limit) as subject:
+    outputs = [] if output is None else [Output("-o", Path(output), TRACE)]
+    with (
+        guard_outputs(arguments, *outputs),
+        library_call(),
+        open_subject(model, program=program, answer_limit=answer_limit) as subject,
+    ):
         result = run_shrink(build_options(ShrinkOptions, arguments | {"model": subject}))
         save_trace(result.trace, output)
     raise_if_interrupted(result.stopped)

@@ -7,15 +7,18 @@ the query can be translated.
 from __future__ import annotations
 
 import logging
+import re
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, get_args
 
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
-from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.options import Integer, build_options, option
+from precede.checker.support.output_kinds import CSV, PARQUET, Kind
+from precede.checker.support.outputs import Output, require_outputs, write_outputs
 from precede.checker.support.progress import ProgressLine, text_callback
+from .job_outputs import guard_outputs
 from .jobs import SparkOptions, library_call
 
 if TYPE_CHECKING:
@@ -50,20 +53,29 @@ class QueryOptions(SparkOptions):
 
 def run_query(options: QueryOptions, progress: ProgressLine | None = None) -> QueryResult:
     """Run a query, and write the files `csv` and `parquet`. Raises UsageError or EnvironmentProblem."""
-    from precede.checker.spark.explore.queries import QueryResult, list_table_notes, write_parquet
+    from precede.checker.spark.explore.queries import QueryResult, format_parquet, list_table_notes
     from precede.checker.spark.storage import parse_storage_path
 
-    for target, flag in ((options.csv, "--csv"), (options.parquet, "--parquet")):
-        if target is not None:
-            require_writable(Path(target), flag)
+    if options.csv is not None:
+        require_outputs([Output("--csv", Path(options.csv), _predict_csv(options.sql))])
     # One row more than was asked for shows whether the result is cut short.
     table = _compute(options, None if options.parquet else options.rows + 1, progress)
     result = QueryResult(table, options.rows, list_table_notes(parse_storage_path(str(options.folder), "DIR")))
+    outputs = []
     if options.parquet is not None:
-        write_parquet(table, Path(options.parquet))
+        outputs.append(Output("--parquet", Path(options.parquet), PARQUET, format_parquet(table)))
     if options.csv is not None:
-        write_text(Path(options.csv), result.as_csv())
+        outputs.append(Output("--csv", Path(options.csv), CSV, result.as_csv().encode()))
+    write_outputs(outputs)
     return result
+
+
+def _predict_csv(sql: str) -> Kind:
+    """Return the kind of CSV that the query may give, so that other files are refused before Spark starts."""
+    if "*" in sql:
+        return CSV
+    words = "|".join(re.findall(r"\w+", sql))  # the name of the first column begins with one of them
+    return CSV._replace(signature=rf"(?i)\W*({words})\b".encode())
 
 
 def _compute(options: QueryOptions, limit: int | None, progress: ProgressLine | None) -> pa.Table:
@@ -116,7 +128,7 @@ def query(
     it, common queries on a local folder need no Spark. A mistake, also in the SQL, raises a `PrecedeError`.
     """
     options = build_options(QueryOptions, locals())
-    with library_call():
+    with guard_outputs(locals()), library_call():
         result = run_query(options)
     for note in result.notes:
         logging.getLogger("precede").warning("note: %s", note)

@@ -26,7 +26,6 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions, Property
 from precede.checker.core.trace.values import printable
 from precede.checker.support.arguments import explain_arguments
-from precede.checker.support.earlier_files import report_earlier_files
 from precede.checker.support.errors import SpecificationError, UsageError
 from precede.checker.support.options import (
     SEED,
@@ -46,6 +45,7 @@ from precede.checker.support.progress import ProgressLine
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict
 from precede.models.catalog import CATALOG
+from .job_outputs import guard_outputs
 from .jobs import LimitOptions, library_call
 from .results import save_trace
 
@@ -541,7 +541,7 @@ def tlc(  # type: ignore[misc]  # mypy does not match Unpack with the keywords b
     converted = convert_arguments(TlcOptions, arguments) | convert_arguments(SpecOptions, arguments)
     options = select_options(model, converted)
     result: CrossCheck | SpecResult
-    with report_earlier_files(trace), library_call():
+    with guard_outputs(locals()), library_call():
         if isinstance(options, SpecOptions):
             result = run_spec_check(options)
             raise_if_interrupted(result.stopped)

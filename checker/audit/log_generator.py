@@ -21,6 +21,9 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from pyarrow import parquet
 
+from precede.checker.support.errors import PrecedeError
+from precede.checker.support.output_kinds import NEW_FILE, PLANTED
+from precede.checker.support.outputs import Output, require_outputs
 from .arrays import index_in_group, take_or_null
 from .execution import Array
 from .tables import DELIVER, KIND_NAMES, OTHER, SEND
@@ -209,8 +212,13 @@ def main() -> None:
     parser.add_argument("--keys", type=int, default=0, help="Values of the field `cart`, for --key; 0: no such field.")
     parser.add_argument("--seed", type=int, default=1, help="Seed of the first execution.")
     args = parser.parse_args()
-    if args.file.is_dir():
-        parser.error(f"{args.file} is a folder; name a file")
+    planted = Path(f"{args.file}.planted")
+    try:
+        require_outputs([Output("the generator", planted, PLANTED)])
+        if args.file.is_dir() or not planted.exists():  # only that list shows that a log was generated
+            require_outputs([Output("the generator", args.file, NEW_FILE)])
+    except PrecedeError as error:
+        parser.exit(error.exit_code, f"{error}\n")
     for number in range(max(1, args.executions)):
         traffic = generate_traffic(args.events, args.processes, args.most_dests, args.violations, args.seed + number)
         traffic = traffic._replace(keys=args.keys)

@@ -30,13 +30,14 @@ from precede.checker.search.dispatch import check_problem
 from precede.checker.search.outcome import CheckOutcome
 from precede.checker.spark.installation import find_java_need
 from precede.checker.support import java_install
+from precede.checker.support import output_kinds as kinds
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import DISAGREE, HOLDS, EnvironmentProblem
-from precede.checker.support.files import write_text
 from precede.checker.support.formats import DEMO
 from precede.checker.support.java import select_jar
 from precede.checker.support.java_choice import has_suitable_java
 from precede.checker.support.options import FilePath, require_allowed
+from precede.checker.support.outputs import write_output
 from precede.checker.support.progress import ProgressLine
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict
@@ -56,6 +57,7 @@ STATES_ON_PAGE = 1500
 TRACE_FILE = "precede-demo.json"
 DRAWING_FILE = "precede-demo.svg"
 PAGE_FILE = "precede-demo.html"
+FILES = {TRACE_FILE: kinds.TRACE, DRAWING_FILE: kinds.DRAWING, PAGE_FILE: kinds.PAGE}
 
 Printer = Callable[[str | Text], None]
 
@@ -101,7 +103,7 @@ def demo(*, into: str | Path = ".", install_java: bool = False) -> DemoResult:
     folder = Path(into)
     text: list[str | Text] = []
     with library_call():
-        probe_folder(folder, "--into", TRACE_FILE, DRAWING_FILE, PAGE_FILE)
+        probe_folder(folder, "--into", FILES)
         exit_code, document = run_demo(folder, text.append, None, install_java)
         trace = read_trace(folder / TRACE_FILE) if document["broken"]["verdict"] == Verdict.VIOLATED else None
     return DemoResult(text, document, trace, exit_code == HOLDS)
@@ -187,9 +189,9 @@ def check_broken_model(folder: Path, progress: ProgressLine | None) -> tuple[Res
     if outcome.trace is None:
         return outcome.result, [Text("No violation was found, although one was expected.")]
     write_trace(outcome.trace, folder / TRACE_FILE)
-    write_text(folder / DRAWING_FILE, draw_diagram(outcome.trace))
+    write_output(folder / DRAWING_FILE, draw_diagram(outcome.trace), kinds.DRAWING)
     document = build_document(outcome.trace, ahead=STATES_ON_PAGE)
-    write_text(folder / PAGE_FILE, render_page([document], document["called"]))
+    write_output(folder / PAGE_FILE, render_page([document], document["called"]), kinds.PAGE)
     return outcome.result, draw_text(chart_of(outcome.trace))
 
 

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from precede.checker.api.claim_options import ClaimsOptions
+from precede.checker.api.job_outputs import guard_outputs
 from precede.checker.api.jobs import library_call, probe_folder
 from precede.checker.core.job_result import JobResult
 from precede.checker.render.report import format_table
@@ -20,7 +21,7 @@ from precede.checker.support.hooks import evidence_parsers
 from precede.checker.support.options import build_options, several
 from precede.checker.support.progress import STARTING, ProgressLine, counted, text_callback
 from precede.checker.support.verdicts import Verdict
-from .counterexample_files import write_counterexample
+from .counterexample_files import KINDS, write_counterexample
 from .loader import load_registry, select_rows
 from .report import Difference, detail_lines, summary_table, verdicts_to_json
 from .result_cache import ResultCache
@@ -123,8 +124,8 @@ def find_listed_rows(options: ClaimsOptions) -> list[RegistryRow]:
 
 def run_claims(options: ClaimsOptions, progress: ProgressLine | None = None) -> ClaimsReport:
     """Decide the selected rows; after Ctrl-C, return those that are decided. Raises a PrecedeError for a mistake."""
-    probe_folder(options.witnesses, "--witnesses", "witness.json")
     rows, show = find_rows(options), text_callback(progress)
+    probe_folder(options.witnesses, "--witnesses", {row.id + end: kind for row in rows for end, kind in KINDS.items()})
     cache = None if options.keep is None else ResultCache(Path(options.keep))
     session = Session(
         rows,
@@ -176,7 +177,7 @@ def claims(
     are decided. The options are those of `precede claims`. A mistake raises a `PrecedeError`.
     """
     options = build_options(ClaimsOptions, locals() | {"ids": several(ids)})
-    with library_call():
+    with guard_outputs(locals()), library_call():
         report = run_claims(options)
     if report.interrupted:
         raise KeyboardInterrupt

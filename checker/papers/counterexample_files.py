@@ -7,14 +7,18 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from precede.checker.core.trace import Trace, write_trace
+from precede.checker.core.trace import Trace
+from precede.checker.core.trace.file import serialize_trace
 from precede.checker.render.renderer import draw_diagram
 from precede.checker.search.directed.scenario_export import format_scenario
-from precede.checker.support.files import write_text
+from precede.checker.support.output_kinds import DRAWING, SCENARIO, TRACE
+from precede.checker.support.outputs import Output, write_outputs
 from .session import DecidedRow
 
 FOLDER = Path(__file__).parent / "counterexamples"
 """The folder of the counterexamples that ship with precede."""
+KINDS = {".json": TRACE, ".txt": SCENARIO, ".svg": DRAWING}
+"""The files of one counterexample, by their endings."""
 
 
 def find_stored_trace(id: str) -> Path | None:
@@ -36,8 +40,7 @@ def write_counterexample(decided: DecidedRow, folder: Path) -> Path | None:
     trace = counterexample_trace(decided)
     if trace is None:
         return None
-    file = folder / f"{decided.row.id}.json"
-    write_trace(trace, file)
-    write_text(file.with_suffix(".txt"), format_scenario(trace))
-    write_text(file.with_suffix(".svg"), draw_diagram(trace))
-    return file
+    texts = {".json": serialize_trace(trace), ".txt": format_scenario(trace), ".svg": draw_diagram(trace)}
+    files = {end: folder / f"{decided.row.id}{end}" for end in KINDS}
+    write_outputs(Output("--witnesses", files[end], kind, texts[end].encode()) for end, kind in KINDS.items())
+    return files[".json"]

@@ -22,8 +22,8 @@ from urllib.parse import quote
 from precede.checker.core.result import ReceiveEvent
 from precede.checker.core.trace import Trace, TraceStep, read_trace
 from precede.checker.render.report import describe_bounds
-from precede.checker.support.errors import EnvironmentProblem
-from precede.checker.support.files import require_writable, write_text
+from precede.checker.support.output_kinds import FINDINGS
+from precede.checker.support.outputs import Output, require_folder, write_outputs
 from .example_runs import load_examples
 from .paper_texts import CITATION, Inquiry, Overview, PaperText, Refutation, load_texts, resolve_citation
 from .row_markdown import COUNTEREXAMPLE_FOLDER, anchor_id, claims_table, markdown_table, readings_tables
@@ -66,25 +66,17 @@ TERMS = (
 def write_pages(folder: Path, rows: Sequence[RegistryRow], parse_task: TaskParser) -> list[Path]:
     """Write all pages into `folder`, which is created if necessary, and return their paths.
 
-    Links to pictures and sources lead from there to this installation. Raises EnvironmentProblem, before any page is
-    written, if the folder is not writable or a page would replace a file that this command did not write.
+    Links to pictures and sources lead from there to this installation. Raises as `require_folder` does, before any
+    page is written.
     """
     try:
         top = quote(Path(os.path.relpath(ROOT, os.path.realpath(folder))).as_posix())
     except ValueError:  # on another drive of Windows
         top = ROOT.as_uri()
-    files = {folder / file: text for file, text in render_pages(rows, parse_task, top).items()}
-    try:
-        folder.mkdir(parents=True, exist_ok=True)
-        for file in files:
-            if file.exists() and not _is_generated_page(file):
-                raise EnvironmentProblem(f"--pages: {file} was not written by this command; name another folder")
-            require_writable(file, "--pages")
-    except OSError as error:
-        raise EnvironmentProblem(f"--pages {folder}: cannot be used as a folder: {error.strerror}") from None
-    for file, text in files.items():
-        write_text(file, text)
-    return list(files)
+    pages = render_pages(rows, parse_task, top)
+    require_folder(folder, "--pages", dict.fromkeys(pages, FINDINGS))
+    write_outputs(Output("--pages", folder / name, FINDINGS, text.encode()) for name, text in pages.items())
+    return [folder / name for name in pages]
 
 
 def render_pages(rows: Sequence[RegistryRow], parse_task: TaskParser, top: str = "../..") -> dict[str, str]:
@@ -112,13 +104,6 @@ def render_pages(rows: Sequence[RegistryRow], parse_task: TaskParser, top: str =
         found[paper.file] = _paper_page(paper, list(filter(paper.includes, rows)), parse_task)
     found[OTHERS_FILE] = _others_page([row for row in rows if file_of[row.id] == OTHERS_FILE], parse_task)
     return {file: finish_page(lines) for file, lines in found.items()}
-
-
-def _is_generated_page(file: Path) -> bool:
-    if not file.is_file():
-        return False
-    with file.open("rb") as opened:
-        return opened.read(len(GENERATED_NOTICE)) == GENERATED_NOTICE.encode()
 
 
 def _overview_page(overview: Overview, rows: Sequence[RegistryRow]) -> Iterator[str]:

@@ -21,8 +21,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from precede.checker.core.trace import Trace
-from precede.checker.support.errors import EnvironmentProblem, UsageError
-from precede.checker.support.files import read_bytes, require_writable
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.files import read_bytes
+from precede.checker.support.output_kinds import KEPT_RUNS
+from precede.checker.support.outputs import Output, require_outputs
 from precede.checker.support.portable import user_cache
 from .dependencies import hash_dependencies
 from .tasks import Task, TaskContext, TaskResult, deserialize_result, serialize_result
@@ -49,10 +51,8 @@ class ResultCache:
     """
 
     def __init__(self, path: Path) -> None:
-        require_writable(path, "--keep")
+        require_outputs([Output("--keep", path, KEPT_RUNS)])
         lines = read_bytes(path, "result cache", MAX_FILE_BYTES).split(b"\n") if path.exists() else []
-        if any(lines) and lines[0] != HEADER.encode():
-            raise UsageError(f"--keep {path}: this file holds something else; name a new one")
         self._path = path
         self._secret = _load_secret()
         self._entries: dict[str, list[_Entry]] = {}  # by task key, the oldest first

@@ -65,6 +65,11 @@ class ClaimProofs(JobResult):
         self._counterexamples: dict[str, Path] = {}  # by the id of a refuted claim, the file of its trace
         self._stopped = ""  # why the work ended early
 
+    @property
+    def trace_names(self) -> list[str]:
+        """The names of the files that `run` may write into its folder."""
+        return [f"{claim.id}.json" for claim in self._claims]
+
     def run(
         self, seconds: float | None, on_text: Callable[[str], None], folder: Path | None, parse: ParseProblem,
         time_limit: float | None = None,

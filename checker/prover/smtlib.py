@@ -19,7 +19,8 @@ import z3
 
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from precede.checker.support.files import require_writable, write_text
+from precede.checker.support.output_kinds import CONDITION
+from precede.checker.support.outputs import Output, has_signature, require_folder, require_outputs, write_output
 from precede.proofs.framework.conditions import Condition
 from precede.proofs.framework.prover import Prover
 from .readable_script import format_comment
@@ -43,13 +44,7 @@ def prepare_folder(folder: str | Path) -> Path:
     """Create the folder if necessary, and check that it can be written. Raises UsageError or EnvironmentProblem."""
     if not isinstance(folder, str | Path) or not folder or "\0" in str(folder):
         raise UsageError(f"--smt2 {folder!r}: name a folder")
-    try:
-        Path(folder).mkdir(parents=True, exist_ok=True)
-    except FileExistsError:
-        raise UsageError(f"--smt2 {folder}: this is a file; name a folder") from None
-    except OSError as error:
-        raise EnvironmentProblem(f"--smt2 {folder}: cannot be created: {error.strerror}") from None
-    require_writable(Path(folder, "0001.smt2"), "--smt2")
+    require_folder(Path(folder), "--smt2", {"0001.smt2": CONDITION})  # the real names come with the proof
     return Path(folder)
 
 
@@ -57,7 +52,7 @@ def write_queries(queries: Iterable[Query], folder: Path) -> list[Path]:
     """Write one file for each condition in place of an earlier export, and return the paths.
 
     Other files of the folder stay. If writing fails or is interrupted, no partial set of conditions is left, which a
-    solver would confirm as if it were the proof. Raises EnvironmentProblem.
+    solver would confirm as if it were the proof. Raises as `require_outputs` does.
     """
     texts = {}
     for number, query in enumerate(queries, 1):
@@ -66,10 +61,11 @@ def write_queries(queries: Iterable[Query], folder: Path) -> list[Path]:
             f"{HEADER}{format_comment(query.name)}\n(set-logic UFNIA)\n(set-info :status {STATUS[query.verdict]})\n"
             f"{query.render()}\n(check-sat)\n"
         )
+    require_outputs(Output("--smt2", path, CONDITION) for path in texts)
     try:
         _remove_export(folder)
         for path, text in texts.items():
-            write_text(path, text)
+            write_output(path, text, CONDITION, "--smt2")
     except BaseException:
         _remove_export(folder)
         raise
@@ -80,7 +76,7 @@ def _remove_export(folder: Path) -> None:
     """Delete the files of an earlier export, which are recognised by their numbered names and by HEADER."""
     try:
         for path in folder.glob("[0-9][0-9][0-9][0-9]*-*.smt2"):
-            if path.is_file() and path.read_bytes().startswith(HEADER.encode()):
+            if has_signature(path, CONDITION):
                 path.unlink()
     except OSError as error:
         raise EnvironmentProblem(f"--smt2 {folder}: cannot replace the earlier files: {error.strerror}") from None

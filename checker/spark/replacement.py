@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Any
 
+from precede.checker.support.output_kinds import PLOT, PLOTTED_VALUES
+from precede.checker.support.outputs import has_signature
 from .storage import StoragePath, remove
 
 NEXT_FOLDER = ".next"
@@ -17,6 +20,7 @@ GENERATED_FILES = {
     "figures": r"(figure-[23](-.*)?|prs-forms|ks-.*-of-rst|(gk|sa)-.*-delay-.*)\.(svg|png|csv)",
 }
 """The folders in which users may save files too, each with a pattern that matches ours."""
+FIGURE_KINDS = {"svg": PLOT, "png": PLOT, "csv": PLOTTED_VALUES}
 
 
 def replace_result(folder: StoragePath, names: Sequence[str], description: str | None = None) -> None:
@@ -43,10 +47,15 @@ def replace_result(folder: StoragePath, names: Sequence[str], description: str |
     remove(new)
 
 
+def _is_users_figure(file: StoragePath) -> bool:
+    kind = FIGURE_KINDS.get(file.name.rpartition(".")[2]) if file.parent.name == "figures" else None
+    return kind is not None and isinstance(file, Path) and not has_signature(file, kind)
+
+
 def _remove_generated(folder: StoragePath, pattern: str) -> None:
     files: list[StoragePath] = [*folder.glob("*")]
     for file in files:
-        if re.fullmatch(pattern, file.name):
+        if re.fullmatch(pattern, file.name) and not _is_users_figure(file):
             remove(file)
     if not any(folder.glob("*")):
         remove(folder)

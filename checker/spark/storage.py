@@ -8,7 +8,7 @@ import shutil
 import stat
 import sys
 import uuid
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path, PurePosixPath
 from typing import Any, TypeAlias
@@ -16,6 +16,8 @@ from typing import Any, TypeAlias
 from precede.checker.support import files
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import temporary_folder
+from precede.checker.support.output_kinds import Kind
+from precede.checker.support.outputs import Output, require_outputs
 from .hdfs import HdfsPath
 
 StoragePath: TypeAlias = Path | HdfsPath
@@ -98,6 +100,12 @@ def atomic_write(target: StoragePath) -> Iterator[Path]:
     finally:
         with suppress(OSError):
             unfinished.unlink()
+
+
+def require_own_files(folder: StoragePath, kinds: Mapping[str, Kind]) -> None:
+    """Apply `require_outputs` to the files with these names in the folder of --out, if that is local and exists."""
+    if isinstance(folder, Path) and folder.is_dir():
+        require_outputs(Output("--out", folder / name, kind) for name, kind in kinds.items())
 
 
 def write_table(table: Any, target: StoragePath, **options: Any) -> None:

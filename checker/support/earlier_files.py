@@ -9,18 +9,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-TRACE_FORMATS = ("precede-trace", "precede-tla-trace")
+from .output_kinds import TRACE
+from .outputs import has_signature
+
 MAX_NAMES = 3
-
-
-def read_format(path: Path) -> str | None:
-    """Return the format of a JSON document that precede has written, or None for any other path."""
-    with suppress(OSError, ValueError):
-        if path.is_file():  # reading a pipe would block
-            with path.open("rb") as file:
-                start = re.match(rb'\{\s*"format":\s*"(precede-[a-z-]+)"', file.read(100))
-            return start[1].decode() if start else None
-    return None
 
 
 class EarlierFiles:
@@ -55,15 +47,21 @@ def report_earlier_files(*targets: str | Path | None) -> Iterator[None]:
             logging.getLogger("precede").warning(notice)
 
 
+def list_further_traces(first: Path) -> list[Path]:
+    """Return the existing files that are named like the further traces beside t.json: t-2.json, t-1.2.json, ..."""
+    numbered = re.compile(rf"{re.escape(first.stem)}-\d+(\.\d+)?{re.escape(first.suffix)}")
+    with suppress(OSError, ValueError):
+        return [first.with_name(name) for name in sorted(os.listdir(first.parent)) if numbered.fullmatch(name)]
+    return []
+
+
 def _list_outputs(target: Path) -> list[Path]:
-    """Return the traces in a folder; or a file such as t.json, with the further traces t-2.json and t-1.2.json."""
+    """Return the traces in a folder; or a file with its further traces."""
     if target.is_dir():
-        return [file for file in sorted(target.glob("*.json")) if read_format(file) in TRACE_FORMATS]
+        return [file for file in sorted(target.glob("*.json")) if has_signature(file, TRACE)]
     if not target.is_file():
         return []
-    numbered = re.compile(rf"{re.escape(target.stem)}-\d+(\.\d+)?{re.escape(target.suffix)}")
-    further = map(target.with_name, sorted(filter(numbered.fullmatch, os.listdir(target.parent))))
-    return [target, *(file for file in further if read_format(file) in TRACE_FORMATS)]
+    return [target, *(file for file in list_further_traces(target) if has_signature(file, TRACE))]
 
 
 def _read_stamp(file: Path) -> tuple[int, int] | None:

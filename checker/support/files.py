@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import codecs
 import os
+import shutil
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from .errors import EnvironmentProblem, UsageError
+from .errors import EnvironmentProblem
 from .progress import format_bytes
 
 CP1252_FALLBACK = "precede-windows-1252"
@@ -35,22 +36,6 @@ def detect_encoding(head: bytes) -> str:
     if zeros == [1, 3]:
         return "utf-16-le"
     return "utf-16-be" if zeros == [0, 2] else "utf-8-sig"
-
-
-def require_writable(path: Path, option: str) -> None:
-    """Check that `path` can be written, without changing it, so that a long run does not lose its result.
-
-    Raises EnvironmentProblem or UsageError with one line that names `option`.
-    """
-    if path.is_dir():
-        raise UsageError(f"{option} {path}: this is a folder; name a file")
-    try:
-        if path.exists():
-            path.open("ab").close()
-        if path.is_file() or not path.exists():
-            tempfile.TemporaryFile(dir=path.parent).close()
-    except OSError as error:
-        raise EnvironmentProblem(f"{option} {path}: cannot be written: {error.strerror}") from None
 
 
 def read_bytes(path: Path, description: str, max_bytes: int) -> bytes:
@@ -109,18 +94,19 @@ def write_text(path: Path, text: str) -> None:
 def write_bytes(path: Path, content: bytes) -> None:
     """Write `content` to `path` through a temporary file beside it, so that no half-written file is ever left.
 
-    A device or a pipe is written to directly. Raises EnvironmentProblem.
+    A symbolic link stays, and so do the permissions of an earlier file. Raises EnvironmentProblem. For a file that the
+    user asks for, call `outputs.write_output`.
     """
     try:
-        if path.exists() and not path.is_file():
-            path.write_bytes(content)
-            return
-        temporary = path.with_name(f".{path.name}.{os.urandom(4).hex()}")
+        target = Path(os.path.realpath(path))
+        temporary = target.with_name(f".{target.name}.{os.urandom(4).hex()}")
         file = temporary.open("xb")
         try:
             with file:
+                with suppress(OSError):  # there is no earlier file, or the file system has no permissions
+                    shutil.copymode(target, temporary)
                 file.write(content)
-            os.replace(temporary, path)
+            os.replace(temporary, target)
         except BaseException:
             os.unlink(temporary)
             raise

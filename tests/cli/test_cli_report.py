@@ -15,7 +15,7 @@ from precede.checker.render.report import (
     shortest_violation,
 )
 from precede.checker.support.errors import EnvironmentProblem
-from precede.checker.support.files import require_writable, write_text
+from precede.checker.support.files import write_text
 from precede.checker.support.progress import ProgressLine, format_bytes, format_progress
 from precede.checker.tlc.cross_check.report import format_comparison
 from precede.checker.tlc.cross_check.result import TlcResult
@@ -162,8 +162,6 @@ def test_sizes_are_formatted_with_binary_units(size, text):
 def test_a_file_is_replaced_atomically(tmp_path, monkeypatch):
     file = tmp_path / "x.json"
     file.write_text("old")
-    require_writable(file, "--json")
-    assert file.read_text() == "old"
     write_text(file, "new")
     assert file.read_text() == "new"
 

@@ -122,6 +122,6 @@ def test_a_new_trace_leaves_only_the_further_ones_to_report(capsys, caplog):
     ],
 )
 def test_other_earlier_outputs_are_reported(line, names, capsys):
-    Path("p.html").write_text("<p>earlier</p>")
+    assert run(["trace", "html", "t.json", "-o", "p.html", "--max-states", "0"]) == 0
     run(line.split())
     assert capsys.readouterr().err.endswith(f"{KEPT}{names}\n")

@@ -94,9 +94,9 @@ def test_all_links_work_from_any_folder(tmp_path):
 def test_a_users_own_files_are_not_overwritten(tmp_path, capsys):
     mine = tmp_path / "jang.md"
     mine.write_text("my notes")
-    assert run(["claims", "--pages", str(tmp_path)]) == 153
-    assert "jang.md was not written by this command" in capsys.readouterr().err
-    assert run(["claims", "--pages", str(mine)]) == 153
+    assert run(["claims", "--pages", str(tmp_path)]) == 2
+    assert "jang.md, which is not a page of findings" in capsys.readouterr().err
+    assert run(["claims", "--pages", str(mine)]) == 2
     assert run(["claims", "C-KS", "--pages", str(tmp_path / "x")]) == 2
     assert list(tmp_path.iterdir()) == [mine] and mine.read_text() == "my notes"
 

@@ -218,7 +218,7 @@ def test_an_interrupted_command_resumes_from_the_cache(asked, tmp_path, monkeypa
 def test_a_file_that_is_not_a_cache_is_not_overwritten(tmp_path, capsys):
     (tmp_path / "notes").write_text("to do\n")
     assert run(["claims", "C-KS-T4", "--quick", "--keep", str(tmp_path / "notes")]) == 2
-    assert "this file holds something else" in capsys.readouterr().err
+    assert "is not a cache of results of precede" in capsys.readouterr().err
     assert (tmp_path / "notes").read_text() == "to do\n"
 
 

@@ -27,7 +27,8 @@ from precede.checker.core.loading.digest import is_old_digest
 from precede.checker.core.loading.user_files import UserFiles
 from precede.checker.spark import storage
 from precede.checker.spark.replacement import NEXT_FOLDER, RESTART_NOTE, replace_result
-from precede.checker.spark.storage import StoragePath, list_entries, write_text
+from precede.checker.spark.storage import StoragePath, list_entries, require_own_files, write_text
+from precede.checker.support import output_kinds
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from ..tables import EXECUTIONS, PARTS, PROBLEMS, VIOLATIONS
 from .stored_inputs import explain_other_origin, find_other_input
@@ -68,6 +69,7 @@ class AuditStore:
     def _require_same_audit(self) -> None:
         if self.out.exists() and not self.out.is_dir():
             raise UsageError(f"--out {self.out}: not a folder")
+        require_own_files(self.out, {INPUTS_FILE: output_kinds.AUDIT, SUMMARY_FILE: output_kinds.RESULT})
         if (self.out / INPUTS_FILE).is_file():
             stored = _read_inputs(self.out)
             was_built_in = "origin" in stored and not stored.get("user_code")

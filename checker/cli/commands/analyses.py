@@ -13,7 +13,7 @@ from precede.checker.api.minimality_check import MinimalityOptions, run_minimali
 from precede.checker.support.progress import ProgressLine
 from ..common import completion
 from ..common.declared_options import declared_options
-from ..common.options import console_for, json_option, model_argument, probe_targets, require_other_file
+from ..common.options import console_for, json_option, model_argument, require_command_outputs
 from ..common.result_output import report, run_and_report
 
 
@@ -43,9 +43,7 @@ def assumptions(json_target: str | None, **values: Any) -> int:
 
     For a replica (--program or --replica) it answers whether the library needs causal order, FIFO, or nothing.
     """
-    options = AssumptionsOptions(**values)
-    require_other_file(json_target, "--write", options.write)
-    return run_and_report(run_assumptions, options, json_target=json_target)
+    return run_and_report(run_assumptions, AssumptionsOptions(**values), json_target=json_target)
 
 
 @click.command()
@@ -62,7 +60,7 @@ def compare(json_target: str | None, **values: Any) -> int:
     and drawn, not replayed.
     """  # fmt: skip
     options = CompareOptions(**values)
-    probe_targets(json_target, values["trace"])
+    require_command_outputs()
     with ProgressLine() as progress:
         result = run_comparison(options, progress)
     exit_code = report(result, json_target=json_target)

@@ -12,10 +12,11 @@ from typing import Any
 import click
 
 from precede.checker.api.log_audit import LOG_FORMATS, AuditOptions, run_audit
+from precede.checker.support.outputs import STDOUT
 from precede.checker.support.portable import reuse_freed_memory
 from precede.checker.support.progress import ProgressLine
 from ..common.declared_options import declared_option, declared_options
-from ..common.options import STDOUT, ascii_option, console_for, json_option, probe_targets, write_json
+from ..common.options import ascii_option, console_for, json_option, require_command_outputs, write_json
 from ..common.result_output import report
 
 EPILOG = """\b
@@ -56,8 +57,8 @@ def audit(json_target: str | None, **values: Any) -> int:
     The report has a small violation with its causal chain, and counts by consumer and topic. With -v: also whether
     the run is synchronous, and the control information that KS, RST, SES and Jang et al. would have carried.
     """
-    options = AuditOptions(json=json_target, **values)
-    probe_targets(json_target)
+    options = AuditOptions(**values)
+    require_command_outputs()
     if options.follow:
         result = run_audit(options, on_line=None if json_target == STDOUT else click.echo)
         write_json(json_target, result.as_json())

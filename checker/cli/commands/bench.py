@@ -10,7 +10,7 @@ from precede.checker.api.benchmarks import BenchOptions, MeasuredEngine, OtherTo
 from precede.checker.support.progress import ProgressLine
 from ..common import completion
 from ..common.declared_options import declared_option, declared_options
-from ..common.options import json_option, probe_targets
+from ..common.options import json_option, require_command_outputs
 from ..common.result_output import report
 
 
@@ -45,7 +45,7 @@ def bench(json_target: str | None, **values: Any) -> int:
     With --audit, it writes a log with planted violations into the temporary folder, and audits it on Spark.
     """
     options = BenchOptions(**values)
-    probe_targets(json_target)
+    require_command_outputs()
     benchmark = plan_benchmark(options)
     try:
         with ProgressLine() as progress:

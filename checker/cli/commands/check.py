@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from pathlib import Path
 from typing import Any
 
 import click
 
 from precede.checker.api.check_options import PROGRAM_FIELDS, CheckOptions
 from precede.checker.api.model_check import run_check
-from precede.checker.support.errors import UsageError
 from ..common.declared_options import declared_options
 from ..common.options import json_option, model_argument, parse_values, run_options
 from ..common.program_options import program_options
@@ -43,8 +41,6 @@ def check(trace_target: str | None, json_target: str | None, **values: Any) -> i
     MODEL is a built-in name (`precede list`) or path/to/file.py:Class; --program checks a real program instead. The
     exit code is the verdict.
     """
-    if trace_target and Path(trace_target).resolve() in [path.resolve() for path in values["known"]]:
-        raise UsageError(f"--trace {trace_target} would overwrite a file of --known; give another name")
     return run_and_report(run_check, CheckOptions(**values), trace_target, json_target)
 
 

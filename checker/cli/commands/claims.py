@@ -9,7 +9,7 @@ import click
 
 from precede.checker.api.claim_options import ClaimsOptions
 from precede.checker.support.errors import HOLDS, UsageError
-from precede.checker.support.files import write_text
+from precede.checker.support.output_kinds import FINDINGS
 from ..common.declared_options import declared_options
 from ..common.options import (
     console_for,
@@ -17,7 +17,8 @@ from ..common.options import (
     json_option,
     reject_options,
     reject_other_options,
-    require_other_file,
+    require_output_option,
+    write_or_print,
 )
 from ..common.result_output import run_and_report
 
@@ -56,10 +57,8 @@ def _write_findings(output: Path | None) -> int:
     from precede.checker.papers.findings import render_findings_page
     from ..evidence import build_task
 
-    if output is None:
-        click.echo(render_findings_page(build_task), nl=False)
-    else:
-        write_text(output, render_findings_page(build_task))
+    require_output_option(output, FINDINGS)
+    write_or_print(output, render_findings_page(build_task), FINDINGS)
     return HOLDS
 
 
@@ -82,7 +81,6 @@ def _decide(only_list: bool, json_target: str | None, **values: Any) -> int:
 
     options = ClaimsOptions(**values)
     if not only_list:
-        require_other_file(json_target, "--keep", options.keep)
         return run_and_report(run_claims, options, json_target=json_target)
     reject_other_options("--list, which decides nothing", "only_list", "ids", "only_readings", "both")
     out = console_for(None)

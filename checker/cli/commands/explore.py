@@ -12,9 +12,9 @@ import click
 from precede.checker.api.exploration import ExploreOptions, run_exploration
 from precede.checker.api.sql_query import QueryOptions, run_query
 from precede.checker.support.errors import HOLDS, UsageError
+from precede.checker.support.outputs import STDOUT
 from ..common.declared_options import declared_options
 from ..common.options import (
-    STDOUT,
     json_option,
     model_argument,
     reject_options,

@@ -11,12 +11,12 @@ import click
 from precede.checker.api.jobs import probe_folder
 from precede.checker.core.problem_options import build_problem
 from precede.checker.support.errors import EnvironmentProblem
-from precede.checker.support.files import write_text
 from precede.checker.support.hooks import java_installers
+from precede.checker.support.outputs import Output
 from precede.checker.support.progress import STARTING, ProgressLine
-from ..common.options import console_for, json_option, model_options, probe_targets, write_json
+from ..common.options import console_for, json_option, model_options, require_command_outputs, write_json
 from ..common.program_options import takes_program
-from .trace_pages import make_folder
+from .trace_pages import write_site
 
 
 @click.command()
@@ -26,10 +26,10 @@ from .trace_pages import make_folder
 @json_option
 def demo(into: Path, install_java: bool, json_target: str | None) -> int:
     """Check three algorithms, show a bug in a broken one, and confirm a result with TLC if Java is installed."""
-    probe_targets(json_target)
-    from precede.checker.output.demo import DRAWING_FILE, PAGE_FILE, TRACE_FILE, run_demo
+    from precede.checker.output.demo import FILES, PAGE_FILE, run_demo
 
-    probe_folder(into, "--into", TRACE_FILE, DRAWING_FILE, PAGE_FILE)
+    probe_folder(into, "--into", FILES)
+    require_command_outputs(*(Output("--into", into / name, kind) for name, kind in FILES.items()))
     out = console_for(json_target)
     if install_java:
         java_installers.clear()  # if the installation fails, do not offer it again
@@ -56,14 +56,7 @@ def teach(output: Path, open_browser: bool, playground: str | None) -> None:
     """
     from precede.checker.output.course.pages import render_course
 
-    make_folder(output)
-    pages = {}
-    with ProgressLine() as progress:
-        for name, text in render_course(playground):
-            pages[name] = text
-            progress.update(f"running the algorithms: {name} is ready")
-    for name, text in pages.items():
-        write_text(output / name, text)
+    pages = write_site(output, render_course(playground))
     address = (output / "index.html").resolve().as_uri()
     lessons = sum(name.startswith("lesson-") for name in pages)
     click.echo(f"{lessons} lessons, written to {output}. Open this address in a browser:\n{address}")

@@ -16,9 +16,10 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.problem import DEFAULT_PROCESSES, DEFAULT_SENDS, SMALLER_DEFAULT_SENDS
 from precede.checker.core.property_records import find_own_bounds
 from precede.checker.support.formats import LIST
+from precede.checker.support.outputs import STDOUT
 from precede.models.catalog import CATALOG, VARIANTS
 from ..common import completion
-from ..common.options import STDOUT, json_option, probe_targets, write_json
+from ..common.options import json_option, require_command_outputs, write_json
 
 VARIANT_OF = {variant: name for name, variants in VARIANTS.items() for variant in variants}
 """For each model that is a variation of another, such as ks-lookahead, the name of that one."""
@@ -31,7 +32,7 @@ ONE_PAGE = {"ks": "KS", "jang": "Jang", "gk": "GK", "sa": "SA"}
 @json_option
 def list_models(names: tuple[str, ...], json_target: str | None) -> None:
     """List the built-in algorithms with their variants, or describe the named ones: paper, assumptions, readings."""
-    probe_targets(json_target)
+    require_command_outputs()
     from precede.checker.core.properties import BUILT_IN_PROPERTIES
 
     models = {name: load_model(name).model for name in names or CATALOG}

@@ -12,8 +12,8 @@ from precede.checker.core.trace import read_trace
 from precede.checker.core.trace.values import printable
 from precede.checker.replicas.scripts import WRAPPERS, build_wrapper
 from precede.checker.support.errors import UsageError
-from precede.checker.support.files import write_text
-from ..common.options import trace_file
+from precede.checker.support.output_kinds import SOURCE
+from ..common.options import require_output_option, trace_file, write_or_print
 
 EXAMPLES = {
     "python": "node.py",
@@ -29,7 +29,7 @@ EXAMPLES = {
 
 @click.command()
 @click.argument("example", type=click.Choice([*EXAMPLES, *WRAPPERS], case_sensitive=False), metavar="EXAMPLE")
-@click.option("-o", "--output", type=click.Path(path_type=Path), metavar="FILE", help="Write it to this new file.")
+@click.option("-o", "--output", type=click.Path(path_type=Path), metavar="FILE", help="Write it to this file.")
 def node(example: str, output: Path | None) -> None:
     """Print a program to start from, for `precede check --program`.
 
@@ -61,12 +61,8 @@ def node(example: str, output: Path | None) -> None:
         source = build_wrapper(example, output.suffix if output else "")
     else:
         source = (files(programs) / "examples" / EXAMPLES[example]).read_text("utf-8")
-    if output is None:
-        click.echo(source, nl=False)
-    elif output.exists():
-        raise UsageError(f"-o {output}: the file exists already; name a new one")
-    else:
-        write_text(output, source)
+    require_output_option(output, SOURCE)
+    write_or_print(output, source, SOURCE)
 
 
 @click.command()

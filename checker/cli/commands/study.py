@@ -18,10 +18,11 @@ from precede.checker.api.simulation import SimulateOptions, run_simulation
 from precede.checker.api.throughput import ThroughputOptions, run_throughput
 from precede.checker.spark.storage import parse_storage_path
 from precede.checker.support.errors import ModelError
+from precede.checker.support.outputs import STDOUT
 from precede.checker.support.progress import ProgressLine
 from ..common import completion
 from ..common.declared_options import declared_option, declared_options
-from ..common.options import STDOUT, json_option, model_argument, probe_targets
+from ..common.options import json_option, model_argument, require_command_outputs
 from ..common.program_options import program_options
 from ..common.result_output import report, run_and_report
 
@@ -88,7 +89,7 @@ def claims(directory: str, json_target: str | None) -> int:
 
     Exit code 3: points are missing.
     """
-    probe_targets(json_target)
+    require_command_outputs()
     return report(study_claims(directory), json_target=json_target)
 
 
@@ -139,7 +140,7 @@ def simulate(json_target: str | None, **values: Any) -> int:
     code is 75 if a message was never delivered; early and repeated deliveries leave it at 0.
     """
     options = SimulateOptions(**values)
-    probe_targets(json_target)
+    require_command_outputs()
     with ProgressLine() as progress:
         result = run_simulation(options, progress)
     report(result, json_target=json_target)
@@ -182,7 +183,7 @@ def compare(json_target: str | None, **values: Any) -> int:
     """
     options = CostOptions(**values)
     comparison, folder = plan_cost_comparison(options), options.locate_folder()
-    probe_targets(json_target)
+    require_command_outputs()  # after the plan, which makes the folder
     with LoggedProgress() as progress:
         comparison.run(folder, progress.update, options.choose_runner())
     try:

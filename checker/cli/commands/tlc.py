@@ -31,16 +31,15 @@ from precede.checker.api.tlc_check import (
 from precede.checker.core.job_result import JobResult
 from precede.checker.support.errors import EnvironmentProblem, MissingDownload, UsageError
 from precede.checker.support.options import Section
+from precede.checker.support.outputs import STDOUT
 from precede.checker.support.progress import ProgressLine
 from ..common.declared_options import declared_option, declared_options, option_in
 from ..common.install_offers import offer_tlc
 from ..common.options import (
-    STDOUT,
     console_for,
     json_option,
     model_argument,
-    probe_targets,
-    require_other_file,
+    require_command_outputs,
     run_options,
     time_limit_option,
     write_json,
@@ -175,7 +174,8 @@ def tlc_drop_in(
 
     if STDOUT in (json_target, trace_target):
         raise UsageError("with --drop-in, standard output is TLC's: give --json and --trace the name of a file")
-    require_other_file(json_target, "--trace", trace_target)
+    with suppress(EnvironmentProblem):  # a file that cannot be written must not keep TLC from running
+        require_command_outputs()
 
     def report_on_stderr(result: SpecResult | None) -> None:
         with _divert_stdout():
@@ -249,7 +249,7 @@ def tlc_all(wanted: tuple[str, ...], jar: Path | None, time_limit: float | None,
     single run. Each run is shown as soon as it is decided; Ctrl-C ends at once. The exit code is 0 when all is as
     expected, 1 when something is not, 3 when a run is incomplete or missing.
     """
-    probe_targets(json_target)
+    require_command_outputs()
     from precede.checker.api.tlc_manifest import ManifestReport
 
     result, out = ManifestReport(wanted, time_limit, jar), console_for(json_target)

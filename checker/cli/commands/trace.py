@@ -17,6 +17,8 @@ from precede.checker.core.trace import Trace
 from precede.checker.programs import Program
 from precede.checker.support.errors import ModelError, UsageError
 from precede.checker.support.hooks import before_first_file
+from precede.checker.support.output_kinds import TRACE
+from precede.checker.support.outputs import Output
 from precede.checker.support.progress import ProgressLine
 from ..common.declared_options import declared_options
 from ..common.options import (
@@ -24,8 +26,8 @@ from ..common.options import (
     console_for,
     json_option,
     model_option,
-    probe_targets,
     reject_options,
+    require_command_outputs,
     time_limit_option,
     trace_file,
 )
@@ -132,7 +134,7 @@ def replay(
         return _debug(file, model, step)
     if step is not None:
         raise UsageError("--step says where --pdb stops: give both, or see the step with `precede trace show`")
-    probe_targets(json_target)
+    require_command_outputs()
     result = run_regression_test(file, model) if expect_fixed else run_replay(file, model)
     return report(result, json_target=json_target)
 
@@ -158,7 +160,7 @@ def validate(file: Path, time_limit: float | None, json_target: str | None) -> i
 
     The trace is executed again; if the current model behaves differently, precede reports that and does not start TLC.
     """
-    probe_targets(json_target)
+    require_command_outputs()
     with ProgressLine() as progress:
         result = run_validation(file, time_limit, progress)
     return report(result, json_target=json_target)
@@ -179,6 +181,7 @@ def shrink(output: str, json_target: str | None, **values: Any) -> int:
     minimal" if that search did not finish. Fewer processes count first, then fewer sends, then fewer steps; so the
     result may have more steps than the original. A run of replicas is only shrunk, and needs --program or --model.
     """
+    require_command_outputs(Output("-o", Path(output), TRACE))
     return run_and_report(run_shrink, ShrinkOptions(**values), output, json_target)
 
 

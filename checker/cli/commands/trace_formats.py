@@ -16,17 +16,19 @@ from precede.checker.api.results import save_trace
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.trace import Trace, read_trace
 from precede.checker.core.trace.values import printable
+from precede.checker.support import output_kinds as kinds
 from precede.checker.support.errors import UsageError
-from precede.checker.support.files import require_writable, write_bytes, write_text
+from precede.checker.support.outputs import STDOUT, Output, write_outputs
 from precede.checker.support.progress import counted
 from ..common.options import (
-    STDOUT,
     model_option,
     reject_options,
+    require_command_outputs,
+    require_output_option,
     system_options,
     trace_file,
     variant_options,
-    write_output,
+    write_or_print,
 )
 from ..common.trace_input import apply_hints, message_options, read_with_hints
 
@@ -55,15 +57,16 @@ def draw(file: Path, output: str, no_heading: bool, **hints: str | None) -> None
     ending = Path(output).suffix.lower() or ".svg"
     if ending not in FIGURE_ENDINGS:
         raise UsageError(f"-o {output}: name a file that ends in one of {', '.join(FIGURE_ENDINGS)}")
-    _probe_output(output)
+    require_output_option(output, _choose_kind(FIGURE_ENDINGS[ending]))
     _write_figure(read_with_hints(file, hints), FIGURE_ENDINGS[ending], output, heading=not no_heading)
     if output == STDOUT:
         click.echo()
 
 
-def _probe_output(output: str) -> None:
-    if output != STDOUT:
-        require_writable(Path(output), "-o")
+def _choose_kind(format: str | None) -> kinds.Kind:
+    if format in ("svg", "pdf", "png"):
+        return kinds.DRAWING
+    return kinds.ITF if format in ("itf", "itf-py") else kinds.SOURCE
 
 
 def _write_figure(trace: Trace | TlaTrace, format: str, output: str, heading: bool = True) -> None:
@@ -72,10 +75,7 @@ def _write_figure(trace: Trace | TlaTrace, format: str, output: str, heading: bo
     from precede.checker.render.figures import draw_figure
 
     content = draw_figure(trace if isinstance(trace, Trace) else to_message_trace(trace), format, heading)
-    if output == STDOUT:
-        click.echo(content, nl=False)
-    else:
-        write_bytes(Path(output), content)
+    write_or_print(output, content, _choose_kind(format))
 
 
 @click.command()
@@ -89,7 +89,7 @@ def scenario(file: Path, output: str, model: str | None) -> None:
     to make sure of that; if it fails, precede says why and writes nothing. For a trace of your own model, this check
     needs --model.
     """
-    _probe_output(output)
+    require_output_option(output, kinds.SCENARIO)
     from precede.checker.search.directed.scenario_export import format_scenario, require_reproduced
 
     trace = read_trace(file)
@@ -97,7 +97,7 @@ def scenario(file: Path, output: str, model: str | None) -> None:
         raise UsageError("replicas have no scenarios; `precede trace export` writes a script for this run")
     text = format_scenario(trace, "FILE" if output == STDOUT else output)
     require_reproduced(trace, text, model)
-    write_output(output, text)
+    write_or_print(output, text, kinds.SCENARIO)
 
 
 @click.command()
@@ -124,9 +124,9 @@ def export(
     javascript .js  that test for a replica in JavaScript; also .cjs and .mjs
     tla      .tla   a module that TLC follows, and beside it all that TLC needs
     """
-    _probe_output(output)
-    trace = read_with_hints(file, hints)
     format = format or EXPORT_ENDINGS.get(Path(output).suffix.lower())
+    require_output_option(output, _choose_kind(format))
+    trace = read_with_hints(file, hints)
     # A trace of replicas needs no format: it becomes a test in the language of the replica.
     is_code = format in (None, "python", "javascript")
     if not is_code:
@@ -150,36 +150,26 @@ def _write_text_format(
 ) -> None:
     from precede.checker.output import interchange
     from precede.checker.output.interchange.itf_names import loads_in_itf_py
+    from precede.checker.output.interchange.tla import read_needed_modules
 
     name = "Trace" if output == STDOUT else Path(output).stem
     # The texts by file ending. Only TLA+ has a second one, the configuration.
     files = interchange.export(trace, format, name, model, property)
     (main_suffix, text), *others = files.items()
+    if output == STDOUT:
+        click.echo(text, nl=False)
+    elif format == "tla" and Path(output).suffix != main_suffix:
+        raise UsageError(f"-o {output}: the name of a TLA+ file ends in .tla")
+    else:
+        texts = {Path(output): text} | {Path(output).with_suffix(suffix): other for suffix, other in others}
+        if ".cfg" in files and isinstance(trace, Trace):  # TLC needs the modules that the run extends
+            modules = read_needed_modules(trace.model)
+            texts = {Path(output).with_name(file): module for file, module in modules.items()} | texts
+        write_outputs(Output("-o", file, _choose_kind(format), each.encode()) for file, each in texts.items())
     if reason := interchange.explain_lost_violation(trace, files, model, property):
         click.echo(f"precede: this export does not check the violated property: {reason}", err=True)
     if format == "itf" and not loads_in_itf_py(text):
         click.echo("precede: itf-py would refuse or misread a field of this run; for it, give --to itf-py", err=True)
-    if output == STDOUT:
-        click.echo(text, nl=False)
-        return
-    if format == "tla" and Path(output).suffix != main_suffix:
-        raise UsageError(f"-o {output}: the name of a TLA+ file ends in .tla")
-    write_text(Path(output), text)
-    for suffix, other_text in others:
-        write_text(Path(output).with_suffix(suffix), other_text)
-    if ".cfg" in files and isinstance(trace, Trace):
-        _write_specification(trace.model, Path(output).parent)
-
-
-def _write_specification(model: str, folder: Path) -> None:
-    """Write the modules that an exported run extends, so that TLC finds them. No file is overwritten."""
-    from precede.checker.output.interchange.tla import read_needed_modules
-
-    for name, text in read_needed_modules(model).items():
-        if not (file := folder / name).exists():
-            write_text(file, text)
-        elif not file.is_file() or file.read_bytes().splitlines() != text.encode().splitlines():
-            click.echo(f"precede: {file} differs from precede's module, and is kept; TLC will use it", err=True)
 
 
 def _write_bug_test(trace: Trace, language: str | None, output: str, model: str | None) -> None:
@@ -187,7 +177,7 @@ def _write_bug_test(trace: Trace, language: str | None, output: str, model: str 
     from precede.checker.replicas.bug_report.verification import export_verified_test
 
     test = export_verified_test(trace, language, model, Path(output).parent, Path(output).name)
-    write_output(output, test.text)
+    write_or_print(output, test.text, kinds.SOURCE)
     click.echo(test.message, err=output == STDOUT)
     if test.exit_code:
         raise click.exceptions.Exit(test.exit_code)
@@ -206,7 +196,7 @@ def import_(file: Path, output: str, model: str | None, **values: Any) -> None:
     The run may be of any specification. If it is of one in tla/, --model and the bounds let the Python model replay it,
     which must then reach the states in the file. An ITF file of `precede trace export` names its model itself.
     """
-    require_writable(Path(output), "-o")
+    require_command_outputs(Output("-o", Path(output), kinds.TRACE))
     from precede.checker.output.interchange.trace_import import import_trace
 
     hints = {name: values.pop(name) for name in ("messages", "sender", "receiver")}

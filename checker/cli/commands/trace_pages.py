@@ -6,18 +6,20 @@ so that the command line starts quickly.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
-from precede.checker.api.jobs import probe_page
+from precede.checker.api.jobs import require_page_name
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.trace import Trace, read_trace
-from precede.checker.support.errors import EnvironmentProblem, UsageError
-from precede.checker.support.files import require_writable, write_text
+from precede.checker.support import output_kinds as kinds
+from precede.checker.support.errors import UsageError
+from precede.checker.support.outputs import STDOUT, Output, require_folder, require_outputs, write_output, write_outputs
 from precede.checker.support.progress import ProgressLine, counted
-from ..common.options import STDOUT, model_option, reject_options, write_output
+from ..common.options import model_option, reject_options, require_output_option, write_or_print
 from ..common.page_opening import open_page, write_temporary_page
 from ..common.program_options import takes_program
 from ..common.trace_input import message_options, read_with_hints
@@ -55,7 +57,8 @@ def html(
     if output is None and not opens:
         raise UsageError("name the page with -o x.html, or give --open")
     if output is not None and (opens or output != STDOUT):
-        probe_page(output, "-o")
+        require_page_name(output, "-o")
+    require_output_option(output, kinds.PAGE)
     from precede.checker.output.viewer import render_page
     from precede.checker.output.viewer.document import MAX_DATA_BYTES
 
@@ -79,7 +82,7 @@ def html(
             click.echo(f"note: the page shows only what the trace holds, because {document['notExecuted']}", err=True)
     page = render_page(documents, documents[0]["called"])
     if output is not None:
-        write_output(output, page)
+        write_or_print(output, page, kinds.PAGE)
     if opens:
         click.echo(open_page(write_temporary_page(page) if output is None else Path(output)))
 
@@ -114,14 +117,14 @@ def gallery(files: tuple[Path, ...], output: Path, title: str) -> None:
     if any(file.stem.lower() == "index" for file in files):
         raise UsageError("a trace called index would get the page index.html, which is the gallery: rename it")
     exhibits = exhibits or bundled_exhibits()
-    make_folder(output)
+    require_folder(output, "-o", dict.fromkeys(["index.html", *(each.page for each in exhibits)], kinds.PAGE))
     with ProgressLine() as progress:
         for number, exhibit in enumerate(exhibits, 1):
             progress.update(f"run {number} of {len(exhibits)}: {exhibit.name}")
             # `ahead` limits the nearby states into which the reader can branch.
             document = build_view(exhibit.trace, ahead=MAX_BRANCH_STATES) | {"exhibit": exhibit.shows}
-            write_text(output / exhibit.page, render_page([document], document["called"]))
-    write_text(output / "index.html", render_gallery(exhibits, title))
+            write_output(output / exhibit.page, render_page([document], document["called"]), kinds.PAGE, "-o")
+    write_output(output / "index.html", render_gallery(exhibits, title), kinds.PAGE, "-o")
     click.echo(f"{counted(len(exhibits), 'run')}, written to {output / 'index.html'}")
 
 
@@ -137,18 +140,24 @@ def examples(output: Path, opens: bool) -> None:
     """
     from precede.checker.output.viewer.example_pages import render_examples
 
-    make_folder(output)
-    for name, text in render_examples():
-        write_text(output / name, text)
+    write_site(output, render_examples())
     click.echo(f"pages and scenarios written to {output}; start at {output / 'index.html'}")
     if opens:
         click.echo(open_page(output / "index.html"))
 
 
-def make_folder(output: Path) -> None:
-    """Make the folder that -o names, and check that its index can be written. Raises EnvironmentProblem."""
-    try:
-        output.mkdir(parents=True, exist_ok=True)
-    except OSError as error:
-        raise EnvironmentProblem(f"-o {output}: cannot be made: {error.strerror}") from None
-    require_writable(output / "index.html", "-o")
+def write_site(folder: Path, files: Iterable[tuple[str, str]]) -> list[str]:
+    """Write pages and sources, given by name and text, into the folder of -o, and return the names.
+
+    Raises UsageError as soon as a name is that of a user's file, and then writes nothing.
+    """
+    require_folder(folder, "-o", {"index.html": kinds.PAGE})
+    outputs = []
+    with ProgressLine() as progress:
+        for name, text in files:
+            kind = kinds.PAGE if name.endswith(".html") else kinds.SOURCE
+            outputs.append(Output("-o", folder / name, kind, text.encode()))
+            require_outputs(outputs[-1:])
+            progress.update(f"running the algorithms: {name} is ready")
+    write_outputs(outputs)
+    return [output.path.name for output in outputs]

@@ -12,20 +12,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from precede.checker.support.earlier_files import TRACE_FORMATS, EarlierFiles, read_format
-from .options import STDOUT
+from precede.checker.support.earlier_files import EarlierFiles
+from precede.checker.support.output_kinds import RESULT
+from precede.checker.support.outputs import STDOUT, has_signature
 
 KEPT_OUTPUTS = ("--trace", "--html", "--csv", "--parquet", "--trace-dir", "--traces", "--witnesses")
-INPUT_FORMATS = (
-    *TRACE_FORMATS,
-    "precede-exploration",
-    "precede-exploration-level",
-    "precede-study",
-    "precede-kept-runs",
-    "precede-steps",
-)
-"""The documents that --json never writes, and that commands read."""
-PROTECTED_FOLDERS = (Path("/dev"), Path(__file__).parents[2])
+PROTECTED_FOLDERS = (Path("/dev"), Path("/proc"), Path(__file__).parents[2])
 """/dev/stdout may lead to a file with results, and precede's own table of assumptions is a result."""
 
 
@@ -38,7 +30,7 @@ def prepare_outputs(words: Sequence[str]) -> EarlierFiles:
         return EarlierFiles()
     target, others = _take_option(words, "--json")
     if target is not None and _is_earlier_result(target) and not _is_named(target, others):
-        with suppress(OSError):  # `probe_targets` reports a file that cannot be replaced
+        with suppress(OSError):  # `require_command_outputs` reports a file that cannot be replaced
             target.unlink()
     return EarlierFiles(*(_take_option(words, flag)[0] for flag in KEPT_OUTPUTS))
 
@@ -66,7 +58,7 @@ def _take_option(words: Sequence[str], flag: str) -> tuple[Path | None, list[str
 
 
 def _is_earlier_result(file: Path) -> bool:
-    if read_format(file) in (None, *INPUT_FORMATS):
+    if not has_signature(file, RESULT):
         return False
     return os.access(file, os.W_OK) and not any(map(Path(os.path.abspath(file)).is_relative_to, PROTECTED_FOLDERS))
 

@@ -11,18 +11,19 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
+from precede.checker.api.job_outputs import require_job_outputs
 from precede.checker.api.jobs import LimitOptions
 from precede.checker.core.problem_options import ProblemOptions
 from precede.checker.support.errors import UsageError
-from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.options import Section
+from precede.checker.support.output_kinds import RESULT, Kind
+from precede.checker.support.outputs import STDOUT, Output, write_output
 from . import completion
 from .declared_options import apply_options, declared_option, declared_options, option_in
 
 if TYPE_CHECKING:
     from rich.console import Console
 
-STDOUT = "-"
 OPEN = "--open"
 
 json_option = option_in(
@@ -94,36 +95,33 @@ def parse_values(command: click.Command, words: Sequence[str]) -> dict[str, Any]
     return {name: value for name, value in values.items() if not name.endswith("_target")}
 
 
-def probe_targets(json_target: str | None, trace_target: str | None = None) -> None:
-    """Raise a PrecedeError before a long run if the files of --json and --trace cannot be written."""
-    if trace_target == STDOUT:
-        raise UsageError("--trace -: a trace needs a file; `precede trace show FILE` prints it")
-    if trace_target is not None:
-        require_writable(Path(trace_target), "--trace")
-    if json_target is not None and json_target != STDOUT:
-        require_writable(Path(json_target), "--json")
-    require_other_file(json_target, "--trace", trace_target)
+def require_command_outputs(*further: Output) -> None:
+    """Apply `require_job_outputs` to the arguments of the running command. Call this before the job starts."""
+    arguments = {name.removesuffix("_target"): value for name, value in click.get_current_context().params.items()}
+    for name in ("json", "csv"):
+        if arguments.get(name) == STDOUT:
+            del arguments[name]
+    require_job_outputs(arguments, *further)
 
 
-def require_other_file(json_target: str | None, option: str, target: str | Path | None) -> None:
-    """Raise UsageError if --json would overwrite the file that another option names."""
-    writes_both = json_target not in (None, STDOUT) and target is not None
-    if writes_both and os.path.realpath(str(json_target)) == os.path.realpath(str(target)):
-        raise UsageError(f"--json and {option} name the same file, {json_target}")
+def require_output_option(output: str | Path | None, kind: Kind) -> None:
+    """Do `require_command_outputs` for a command whose option -o names a file of this kind, or standard output."""
+    is_file = output is not None and str(output) != STDOUT
+    require_command_outputs(*[Output("-o", Path(str(output)), kind)] if is_file else [])
 
 
 def write_json(json_target: str | None, value: Any) -> None:
     """Write `value` to the output target of --json, if that option was given."""
     if json_target is not None:
-        write_output(json_target, json.dumps(value, indent=2) + "\n")
+        write_or_print(json_target, json.dumps(value, indent=2) + "\n", RESULT, "--json")
 
 
-def write_output(target: str, text: str) -> None:
-    """Write `text` to the file `target`, or to standard output if that is "-"."""
-    if target == STDOUT:
-        click.echo(text, nl=False)
+def write_or_print(target: str | Path | None, content: str | bytes, kind: Kind, flag: str = "-o") -> None:
+    """Write `content` to the file `target`, or to standard output if that is "-" or None."""
+    if target is None or str(target) == STDOUT:
+        click.echo(content, nl=False)
     else:
-        write_text(Path(target), text)
+        write_output(target, content, kind, flag)
 
 
 def console_for(json_target: str | None) -> Console:

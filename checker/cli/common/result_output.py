@@ -24,7 +24,7 @@ from precede.checker.support.errors import (
 )
 from precede.checker.support.options import Options
 from precede.checker.support.progress import ProgressLine
-from .options import OPEN, console_for, probe_targets, write_json
+from .options import OPEN, console_for, require_command_outputs, write_json
 from .page_opening import listing_command, open_example, open_run, page_command
 
 if TYPE_CHECKING:
@@ -46,11 +46,11 @@ def run_job(
     dispatcher: Callable[[Options, ProgressLine], Outcome], options: Options, trace_target: str | None = None,
     json_target: str | None = None,
 ) -> Outcome:  # fmt: skip
-    """Check that the output files can be written, and run a job with a progress line.
+    """Check that the output files may be written, and run a job with a progress line.
 
     If the job fails with an error that carries a run, such as the steps to a model's exception, report that run first.
     """
-    probe_targets(json_target, trace_target)  # before the job, so that a wrong path does not cost its result
+    require_command_outputs()  # before the job, so that a wrong path does not cost its result
     try:
         with ProgressLine() as progress:
             return dispatcher(options, progress)

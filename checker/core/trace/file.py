@@ -10,11 +10,13 @@ import json
 from pathlib import Path
 from typing import Any
 
+from precede.checker.support import output_kinds
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from precede.checker.support.files import read_bytes, write_text
+from precede.checker.support.files import read_bytes
 from precede.checker.support.formats.tlc import TLA_TRACE
 from precede.checker.support.formats.traces import TRACE
+from precede.checker.support.outputs import write_output
 from ..causal_past import MessageId
 from ..external import Recording
 from ..result import Event, FaultEvent, ReceiveEvent
@@ -166,8 +168,8 @@ def _format_optional_id(message: MessageId | None) -> str | None:
 
 
 def write_trace(trace: Trace, path: Path | str) -> None:
-    """Write a trace. Raises EnvironmentProblem (full disk, no permission), with nothing half-written left behind."""
-    write_text(Path(path), serialize_trace(trace))
+    """Write a trace. Raises UsageError for a file of the user's, and EnvironmentProblem, as for a full disk."""
+    write_output(path, serialize_trace(trace), output_kinds.TRACE)
 
 
 def serialize_trace(trace: Trace) -> str:

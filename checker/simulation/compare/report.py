@@ -18,9 +18,10 @@ from precede.checker.core.job_result import JobResult
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.problem_options import AnyModel
 from precede.checker.render.report import format_table
-from precede.checker.support.errors import INCOMPLETE, STUCK, VIOLATED, EnvironmentProblem, UsageError
-from precede.checker.support.files import require_writable, write_bytes, write_text
+from precede.checker.support import output_kinds as kinds
+from precede.checker.support.errors import INCOMPLETE, STUCK, VIOLATED, UsageError
 from precede.checker.support.formats import STUDY_COMPARISON
+from precede.checker.support.outputs import require_folder, write_output
 from precede.checker.support.verdicts import worst_exit_code
 from ..local_runs import describe_changes, list_simulation_limits, require_effective
 from ..study.plotting import SENDER_BYTES_NOTE
@@ -37,13 +38,11 @@ MAX_MODELS = 8
 
 
 def prepare_folder(folder: Path) -> None:
-    """Create the folder, and raise EnvironmentProblem before the runs if its files cannot be written."""
-    try:
-        (folder / "runs").mkdir(parents=True, exist_ok=True)
-    except OSError as error:
-        raise EnvironmentProblem(f"--out {folder}: cannot be written: {error.strerror}") from None
-    for name in (*FILES, RUNS_FILE):
-        require_writable(folder / name, "--out")
+    """Create the folder, and check before the runs that its files may be written. Raises as `require_folder` does."""
+    figure = kinds.PLOT if (folder / "runs").is_dir() else kinds.NEW_FILE  # users make plots with Matplotlib too
+    files = {"figure.svg": figure, "figure.png": figure, "table.csv": kinds.PLOTTED_VALUES, RUNS_FILE: kinds.RESULT}
+    require_folder(folder, "--out", files)
+    require_folder(folder / "runs", "--out", {})
 
 
 class LoadComparison(JobResult):
@@ -110,9 +109,9 @@ class LoadComparison(JobResult):
         if self.missing and any((folder / name).exists() for name in FILES):
             return []
         for ending, content in render_figure(self.points, self.caption).items():
-            write_bytes(folder / f"figure.{ending}", content)
-        write_text(folder / "table.csv", summary.format_csv(self.points))
-        write_text(folder / RUNS_FILE, json.dumps(self.as_json(), indent=1) + "\n")
+            write_output(folder / f"figure.{ending}", content, kinds.PLOT, "--out")
+        write_output(folder / "table.csv", summary.format_csv(self.points), kinds.PLOTTED_VALUES, "--out")
+        write_output(folder / RUNS_FILE, json.dumps(self.as_json(), indent=1) + "\n", kinds.RESULT, "--out")
         return [folder / name for name in FILES]
 
     @property

@@ -7,7 +7,8 @@ from collections import Counter
 from dataclasses import replace
 
 from precede.checker.spark.replacement import NEXT_FOLDER
-from precede.checker.spark.storage import StoragePath, read_bytes, remove, write_text
+from precede.checker.spark.storage import StoragePath, read_bytes, remove, require_own_files, write_text
+from precede.checker.support import output_kinds
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.formats.study import STUDY
 from precede.checker.support.version import TOOL
@@ -22,6 +23,7 @@ MAX_SETTINGS_BYTES = 1 << 20
 
 def choose_working_folder(out: StoragePath) -> StoragePath:
     """Return `out`, or if another version of precede wrote it, the folder for the study that will replace that one."""
+    require_own_files(out, {SETTINGS_FILE: output_kinds.STUDY})
     if not _is_of_other_version(out):
         return out
     if _is_of_other_version(out / NEXT_FOLDER):

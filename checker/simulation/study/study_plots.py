@@ -9,7 +9,8 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from itertools import product
 
-from precede.checker.spark.storage import StoragePath
+from precede.checker.spark.replacement import FIGURE_KINDS
+from precede.checker.spark.storage import StoragePath, require_own_files
 from ..outcome import HEADERS_NOTE
 from . import statistics
 from .plotting import SENDER_BYTES_NOTE, Line, Panel, Plot, write_plot
@@ -28,7 +29,9 @@ def draw_figures(
     """
     written = []
     missing = missing or {}
-    for plot in PLOT_BUILDERS[study](rows):
+    plots = list(PLOT_BUILDERS[study](rows))
+    require_own_files(out, {f"{plot.name}.{ending}": kind for plot in plots for ending, kind in FIGURE_KINDS.items()})
+    for plot in plots:
         panels = [panel for panel in plot.panels if _has_points(panel)]
         if panels:
             plotted, unfinished = rows, sum(missing.values())

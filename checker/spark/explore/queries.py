@@ -11,7 +11,6 @@ import json
 from collections.abc import Sequence
 from itertools import takewhile
 from numbers import Number
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import pyarrow as pa
@@ -141,12 +140,11 @@ def first_rows(table: pa.Table, limit: int) -> FirstRows:
     return FirstRows(list(table.column_names), rows, table.num_rows <= limit)
 
 
-def write_parquet(result: DataFrame | pa.Table, path: Path) -> int:
-    """Write a result as one Parquet file, and return its number of rows. Raises the errors of `collect_table`."""
-    found = result if isinstance(result, pa.Table) else collect_table(result)
-    with report_file_errors(path):
-        pq.write_table(found, path)
-    return int(found.num_rows)
+def format_parquet(table: pa.Table) -> bytes:
+    """Return a table as the content of one Parquet file."""
+    content = io.BytesIO()
+    pq.write_table(table, content)
+    return content.getvalue()
 
 
 def collect_table(frame: DataFrame) -> pa.Table:

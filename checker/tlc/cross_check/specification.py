@@ -13,8 +13,9 @@ from typing import NamedTuple
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import Problem
 from precede.checker.core.tla_specs import SPEC_MODULES, list_extended_modules, read_module
-from precede.checker.support.errors import EnvironmentProblem, UsageError
-from precede.checker.support.files import write_text
+from precede.checker.support.errors import UsageError
+from precede.checker.support.output_kinds import SOURCE
+from precede.checker.support.outputs import Output, require_folder, write_outputs
 from precede.checker.support.shell import format_command
 from .configuration import NO_DEADLOCK_CHECK, format_configuration, select_invariants
 from .custom_specs import use_specification
@@ -130,21 +131,14 @@ class WrittenFiles(NamedTuple):
 
 
 def write_spec_files(problem: Problem, folder: Path) -> WrittenFiles:
-    """Write the active modules and a configuration. Never overwrites a module that differs."""
+    """Write the active modules and a configuration. Raises as `write_outputs` does."""
     model = problem.calls.loaded.name
     name = SPEC_MODULES[model]
     # The abstract specifications that the model's module claims to implement.
     refined = ("CausalMulticast", "SemanticMulticast") if problem.calls.model.semantic else ("CausalMulticast",)
     files = {folder / f"{module}.tla": read_module(module) for module in (*list_extended_modules(name), *refined)}
-    try:
-        for file, text in files.items():
-            if file.exists() and (not file.is_file() or file.read_text("utf-8", "replace") != text):
-                raise EnvironmentProblem(f"{file} exists with another text: remove it, or name another folder")
-        folder.mkdir(parents=True, exist_ok=True)
-    except OSError as error:
-        raise EnvironmentProblem(f"--write-spec {folder}: {error.strerror}") from None
     invariants = select_invariants(model, problem.properties)
     files[folder / f"{name}.cfg"] = format_configuration(model, {}, problem.bounds, invariants) + NO_DEADLOCK_CHECK
-    for file, text in files.items():
-        write_text(file, text)
+    require_folder(folder, "--write-spec", {file.name: SOURCE for file in files})
+    write_outputs(Output("--write-spec", file, SOURCE, text.encode()) for file, text in files.items())
     return WrittenFiles(folder / f"{name}.tla", folder / f"{name}.cfg", list(files))

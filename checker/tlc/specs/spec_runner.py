@@ -33,6 +33,7 @@ from precede.checker.core.trace.values import printable
 from precede.checker.support.errors import ModelError, PrecedeError, PropertyError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import HOW_TO_UPDATE
+from precede.checker.support.outputs import record_output, require_outputs
 from precede.checker.support.progress import join_with_and
 from precede.checker.support.shell import format_command
 from precede.checker.support.stop_reason import INTERRUPTED
@@ -170,6 +171,7 @@ class Session:
 
     def search_first(self) -> TlcProcess:
         """Run the search that the user has asked for."""
+        require_outputs(self.run.passed.list_outputs(self.run.spec.parent))
         checkpoints = Checkpoints(self.run, self.search)
         self.has_unchecked_states = checkpoints.has_unchecked_states
         self.warnings += self.run.passed.list_notes()
@@ -191,6 +193,8 @@ class Session:
         if "-generateSpecTE" in self.run.passed.once:
             for file in (file for pattern in TRACE_SPECIFICATIONS for file in self.workspace.folder.glob(pattern)):
                 self.warnings.append(f"TLC wrote {shutil.copy(file, self.run.spec.parent)}")
+        for output in self.run.passed.list_outputs(self.run.spec.parent):
+            record_output(output.path, output.kind)
         if (folder := process.output.checkpoint) and os.path.isdir(folder):
             option = format_command("-recover", os.path.normpath(folder))
             self.warnings.append(f"to go on from TLC's last checkpoint, repeat the command with {option}")

@@ -15,6 +15,8 @@ from pathlib import Path
 
 from precede.checker.support.errors import UsageError
 from precede.checker.support.java import Jar
+from precede.checker.support.output_kinds import TLC_FILE
+from precede.checker.support.outputs import Output
 from ..common.process import UNLIMITED_WALKS, Simulation
 
 VALUE_COUNTS = {
@@ -145,6 +147,20 @@ class PassedOptions:
             self.once += [name, *values]
         elif name not in (*WITHOUT_EFFECT, *LAYOUTS, "-nowarning", "-suppressMessages"):  # see `hides_warning`
             self.search += [name, *values]
+
+    def list_outputs(self, spec_folder: Path) -> list[Output]:
+        """Return the files that TLC writes for these options, as far as their names are known beforehand."""
+        outputs = []
+        for name in self.given.keys() & {"-dump", "-dumpTrace", "-userFile"}:
+            *formats, file = self.given[name]
+            ending = "" if name != "-dump" else ".dot" if formats else ".dump"
+            if not file.startswith(("${metadir}", "class,")):
+                outputs.append(Output(name, Path(file.removesuffix(ending) + ending), TLC_FILE))
+        if "-generateSpecTE" in self.once:
+            outputs += [
+                Output("-generateSpecTE", spec_folder / name, TLC_FILE) for name in ("SpecTE.tla", "SpecTE.cfg")
+            ]
+        return [output for output in outputs if output.path.is_file()]
 
     def _read_number(self, name: str, default: int = 0) -> int:
         text = self.given[name][0] if name in self.given else str(default)

@@ -19,11 +19,12 @@ from precede.checker.core.trace import Trace
 from precede.checker.core.trace.fields import JsonFields, TraceFormatError
 from precede.checker.core.trace.file import MAX_FILE_BYTES, read_document
 from precede.checker.core.trace.parser import parse_trace
+from precede.checker.support import output_kinds
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from precede.checker.support.files import write_text
 from precede.checker.support.formats import TLA_TRACE
 from precede.checker.support.hooks import html_renderers
+from precede.checker.support.outputs import write_output
 from precede.checker.support.progress import counted, format_bytes
 from ..common.coverage import applied_operator, source_span
 from ..common.output import TlcOutput
@@ -279,7 +280,7 @@ class TlaTrace:
         text = json.dumps(self.as_json(), indent=1) + "\n"
         if len(text) > MAX_FILE_BYTES:
             raise EnvironmentProblem(f"{path}: the trace is larger than {format_bytes(MAX_FILE_BYTES)}, the limit")
-        write_text(Path(path), text)
+        write_output(path, text, output_kinds.TRACE)
 
     def __repr__(self) -> str:
         return f"<TlaTrace of {self.module}, {len(self.actions)} steps: {self.explanation}>"

@@ -125,7 +125,8 @@ def test_a_size_that_is_not_a_number_is_a_model_error(tmp_path):
 
 def test_a_full_disk_leaves_the_old_file_and_nothing_half_written(tmp_path, monkeypatch):
     path = tmp_path / "t.json"
-    path.write_text("old")
+    old = '{"format": "precede-trace"}'
+    path.write_text(old)
     trace = random_trace("rst", Bounds(3, 3), 4)
 
     def full(*_):
@@ -134,7 +135,7 @@ def test_a_full_disk_leaves_the_old_file_and_nothing_half_written(tmp_path, monk
     monkeypatch.setattr(os, "replace", full)
     with pytest.raises(EnvironmentProblem, match="No space left"):
         write_trace(trace, path)
-    assert path.read_text() == "old" and [p.name for p in tmp_path.iterdir()] == ["t.json"]
+    assert path.read_text() == old and [p.name for p in tmp_path.iterdir()] == ["t.json"]
 
 
 @needs_linux
