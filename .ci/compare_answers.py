@@ -56,8 +56,9 @@ INTENDED_BREAKS = {
     "flags growth": "it is `bench` with a range of sends",
     "flags readings": "it is `claims --readings`",
     "flags findings": "it is `claims --findings`",
+    "import precede.runtime /names/Core/old_peers": "peers of releases up to 0.9 are refused",
 }
-"""The commands that may break the promise, each with the reason. The changelog gives the steps to upgrade."""
+"""The commands, or single parts of their answers, that may break the promise, each with the reason."""
 
 SEARCHES = (
     "--sends 3",
@@ -347,10 +348,13 @@ def report_breaks(before: Mapping[str, Any], after: Mapping[str, Any]) -> int:
     """Print where the answers break the promise to programs, and return the exit code."""
     broken = 0
     for command in before:
-        breaks = list(find_breaks(before[command], after[command]))
-        if breaks and command in INTENDED_BREAKS:
-            print(f"{command}\n  intended: {INTENDED_BREAKS[command]}")
-        elif breaks:
+        breaks = []
+        for each in find_breaks(before[command], after[command]):
+            if reason := INTENDED_BREAKS.get(command) or INTENDED_BREAKS.get(f"{command} {each.path}"):
+                print(f"{command} {each.path}\n  intended: {reason}")
+            else:
+                breaks.append(each)
+        if breaks:
             broken += 1
             print(command, *map(format_difference, breaks), sep="\n")
     print(f"{broken} of {len(before)} commands break the promise to programs")

@@ -5,6 +5,7 @@ import runpy
 import subprocess
 import sys
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -37,13 +38,14 @@ def test_only_another_exit_code_or_a_lost_field_of_the_manual_breaks_the_promise
 
 
 @pytest.mark.slow
-def test_an_intended_break_excuses_only_its_own_command():
+def test_an_intended_break_excuses_only_its_own_command_or_part():
     def exit_code(command):
         return COMPARISON["report_breaks"]({command: RELEASED}, {command: answer(exit_code=2)})
 
     intended = COMPARISON["INTENDED_BREAKS"]
-    assert set(intended) <= set(COMPARISON["list_promised_commands"]())
-    assert not any(map(exit_code, intended)) and exit_code("list") == 1
+    assert {key.partition(" /")[0] for key in intended} <= set(COMPARISON["list_promised_commands"]())
+    with patch.dict(intended, {"whole": "why", "part /exit code": "why", "other /json/depth": "why"}):
+        assert [exit_code(command) for command in ("whole", "part", "other", "list")] == [0, 0, 1, 1]
 
 
 def test_the_last_release_is_the_one_below_the_current_version_in_the_changelog():
