@@ -15,6 +15,7 @@ from precede.checker.runtime.errors import (
     ChangeConflict,
     Deadlock,
     FrameError,
+    MessagesLost,
     NodeClosed,
     NodeError,
     PeerRefused,
@@ -22,6 +23,7 @@ from precede.checker.runtime.errors import (
     SetupError,
     StateLost,
     StorageError,
+    UnhandledDelivery,
 )
 from precede.checker.runtime.events import Delivery, NewEpoch, PeerStatus, Sent, Status, Undeliverable, Waiting
 from precede.checker.runtime.node import Node, connect
@@ -35,6 +37,7 @@ __all__ = [
     "Deadlock",
     "Delivery",
     "FrameError",
+    "MessagesLost",
     "NewEpoch",
     "Node",
     "NodeClosed",
@@ -52,6 +55,7 @@ __all__ = [
     "TlsContexts",
     "Transaction",
     "Undeliverable",
+    "UnhandledDelivery",
     "Waiting",
     "connect",
     "load_tls",

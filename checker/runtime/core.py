@@ -31,7 +31,7 @@ from .frames import MAX_PAYLOAD_BYTES
 from .inbox import Inbox
 from .journal import Changes, Journal, RecordList
 from .node_record import adopt_record, pack_node_record, report_damage, unpack_node_record
-from .roster import MAX_PROCESSES, Change, Roster, require_epoch, require_members, require_numbers
+from .roster import MAX_PROCESSES, Change, Roster, join_numbers, require_epoch, require_members, require_numbers
 from .step_records import StepRecord, describe_start
 from .succession import Succession
 
@@ -469,6 +469,12 @@ class Core:
         """Return how many packets of a peer have arrived in this epoch."""
         return self._epoch.find_link(peer).received if peer in self._epoch.roster.ranks else 0
 
+    def has_unstored_packets(self, peer: int) -> bool:
+        """Return whether packets of a peer have arrived since the last `take_output`. A greeting leaves those out."""
+        return (
+            peer in self._epoch.roster.ranks and self.count_received(peer) > self._epoch.find_link(peer).stored_received
+        )
+
     def build_greeting(self, peer: int, wants_answer: bool = False) -> bytes:
         """Return a frame without packets. A transport can exchange these first, to refuse a peer before it is used.
         With `wants_answer`, it serves as a heartbeat, by which an idle core frees its `retained` messages."""
@@ -499,6 +505,13 @@ class Core:
     def is_flushed(self) -> bool:
         """Whether the model has transmitted all messages of this node, and the peers have acknowledged every packet."""
         return not (self._outbox.items or self._epoch.has_unsent or self.unacknowledged())
+
+    def explain_unflushed(self, departed: Container[int]) -> str | None:
+        """Return what the peers lack of this node, if anything. Signals for `departed` peers do not count."""
+        lacking = [peer for peer in self.unacknowledged() if peer not in departed or self._epoch.has_messages_for(peer)]
+        if lacking:
+            return f"process {join_numbers(lacking)} may never get some of its packets"
+        return "some of its messages were never transmitted" if self._outbox.items or self._epoch.has_unsent else None
 
     def watch_flush(self) -> Callable[[], bool]:
         """Return a function that tells the same as `is_flushed`, but disregards the messages that are sent from now on.

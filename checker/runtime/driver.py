@@ -4,8 +4,12 @@ After the core's inputs, the driver *flushes* it: it stores what has changed, an
 out the deliveries. All inputs of one turn of the event loop share that commit. While the core has work that depends on
 time, such as internal steps of the algorithm, the driver ticks it.
 
-A send or a confirmation must be durable when its call returns, so it is appended to the redo log. A node that starts
-from a backup is *unverified*, and does nothing until it has met all its peers.
+With `fsync`, a thread waits for the disk between the commit and its effects. The inputs that come meanwhile share the
+next commit.
+
+A send or a confirmation must be durable when its call returns. In a loop of such calls, a flush for each would take
+most of the time, so they are appended to the redo log. A node that starts from a backup, or from a file that may lack
+commits, is *unverified*, and does nothing until it has met all its peers.
 """
 
 from __future__ import annotations
@@ -17,6 +21,7 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import ExitStack, closing, suppress
 from dataclasses import replace
+from functools import partial
 from typing import NamedTuple
 from weakref import WeakSet
 
@@ -27,6 +32,7 @@ from .endpoints import Detours, Endpoints
 from .errors import NodeClosed, SetupError, StorageError, log
 from .event_log import DEFAULT_STEP_BYTES, EventLog, LogFields
 from .events import Delivery, Sent
+from .group_commit import GroupCommit
 from .journal import Changes
 from .network import Network
 from .peers import CHECKS_PER_TIMEOUT
@@ -37,6 +43,9 @@ from .storage import Storage
 TICK_SECONDS = 0.005
 CALLS_BETWEEN_PAUSES, SECONDS_BETWEEN_PAUSES = 256, 0.05
 """A loop of sends or receipts that never has to wait still lets the flush and other tasks run, this often."""
+SYNCS_BEFORE_LOOP = 4
+"""If the application is back with a send or confirmation after each of so many syncs in a row, it counts as being in a
+loop. Frames then leave only every `SECONDS_BETWEEN_PAUSES`."""
 STEP_TIME_PER_FLUSH_TIME = 4
 """In one turn of the event loop, the model's steps may take `SECONDS_BETWEEN_PAUSES`, or this many times as long as the
 last flush. A flush stores the model's whole state, and must not take up most of the time."""
@@ -90,15 +99,15 @@ class _TurnBudget:
 class _Watchdog:
     """Every `interval` seconds, checks the connections, and warns once of a change of the members that is stuck."""
 
-    def __init__(self, core: Core, network: Network, interval: float) -> None:
-        self._core, self._network, self._interval = core, network, interval
+    def __init__(self, core: Core, check_peers: Callable[[], None], interval: float) -> None:
+        self._core, self._check_peers, self._interval = core, check_peers, interval
         self._last_report: str | None = None
         """What a change was waiting for at the last check."""
         self._has_warned = False
         self.timer = asyncio.get_running_loop().call_later(interval, self._check)
 
     def _check(self) -> None:
-        self._network.check_peers()
+        self._check_peers()
         report = self._core.explain_change()
         if report != self._last_report:
             self._last_report, self._has_warned = report, False
@@ -125,13 +134,14 @@ class Driver:
         self._is_abandoned = False
         self.failure: Exception | None = None
         self.is_unverified = False
-        """Whether the state comes from a backup, and some peer has yet to confirm that it knows no later one."""
+        """Whether the state may be an old one, and some peer has yet to confirm that it knows no later one."""
         self._calls_awaiting_verification = 0
         # The files
         self._files = ExitStack()
         self.storage: Storage | None = None
         self._log: EventLog | None = None
         self._redo = RedoEncoder()
+        self._group_commit: GroupCommit | None = None
         # The application's side
         self.deliveries: deque[Delivery] = deque()
         """The deliveries that the application has not read yet."""
@@ -139,12 +149,14 @@ class Driver:
         """Without storage: the last delivery that was read and is not yet confirmed to the core."""
         self.confirmed = 0
         """The last position whose confirmation is committed."""
-        self.failed_positions: set[int] = set()
-        """Those of the unconfirmed deliveries whose last transaction has raised."""
         self._reported_undeliverable = 0
         # The next flush
         self._is_flush_due, self._flush_deadline = False, 0.0
         self._flush_waiters: list[asyncio.Future[None]] = []
+        self._commit_waiters: list[asyncio.Future[None]] = []
+        self._entries: list[bytes] = []
+        """With `fsync`: the entries for the redo log of the calls that wait in `_commit_waiters`, if they have any."""
+        self._syncs_in_a_row, self._loop_flush_deadline = 0, 0.0
         self._has_unstored_input = False
         """Whether the core has had an input that is neither committed nor in the redo log."""
         self._own_changes: Changes = {}
@@ -163,7 +175,10 @@ class Driver:
         if settings.path is not None:
             self.storage = self._files.enter_context(closing(Storage(settings.path, settings.fsync)))
             stored = self.storage.read()
-            self.is_unverified = BACKUP_KEY in stored
+            self.is_unverified = BACKUP_KEY in stored or self.storage.may_lack_commits
+            if settings.fsync:
+                group_commit = GroupCommit(self.storage.sync, self.fail, self._schedule_flush_after_sync)
+                self._group_commit = self._files.enter_context(closing(group_commit))
         self._loop = asyncio.get_running_loop()
         self._turn_budget = _TurnBudget(settings.timeout / CHECKS_PER_TIMEOUT)
         self.core = Core(
@@ -186,13 +201,15 @@ class Driver:
             redo(self.core, self.storage.read_appended())
         self._adopt_stored_addresses(stored or {})
         self.blocked = BlockedSends(self.core, settings.timeout)
-        self.network = Network(self.core, self.endpoints, settings.timeout, self.note_input, self.fail)
+        self.network = Network(
+            self.core, self.endpoints, settings.timeout, self.note_input, self.fail, self.finish_syncs
+        )
         self.network.is_paused = self.is_unverified
         await self.network.start()  # first, so that a node that is started twice leaves the other's log alone
         if self.is_unverified:
             self._warn(
-                "its state is a backup, and what it did after that is lost. It sends and delivers nothing until all "
-                "peers have confirmed that they know no later state"
+                f"{self._explain_doubt()}. It sends and delivers nothing until all peers have confirmed that they know "
+                "no later state"
             )
         else:
             self._open_log(stored)
@@ -201,9 +218,19 @@ class Driver:
         if self.storage and (warning := explain_missing_source(self.core.model)):
             self._warn(warning)
         self.is_running = True
-        self._watchdog = _Watchdog(self.core, self.network, settings.timeout / CHECKS_PER_TIMEOUT)
+        self._watchdog = _Watchdog(self.core, self._check_peers, settings.timeout / CHECKS_PER_TIMEOUT)
         self.flush()
+        self.finish_syncs()  # the repeated deliveries come before a stored beginning of an epoch
         self.require_running()
+
+    def _explain_doubt(self) -> str:
+        if self.storage and self.storage.may_lack_commits:
+            return "the node's file may have lost its last commits"
+        return "the node's state is a backup, which lacks what it did later"
+
+    def _check_peers(self) -> None:
+        heartbeats = self.network.check_peers()  # they acknowledge all that is committed
+        self._after_commits(partial(self._write_frames, heartbeats))
 
     def _adopt_stored_addresses(self, stored: dict[str, bytes]) -> None:
         """Use the members that the core has, which may be those of its file, and the stored `via`."""
@@ -227,7 +254,12 @@ class Driver:
         settings = self._settings
         if settings.log is not None:
             event_log = EventLog(
-                settings.log, self.core.me, settings.log_fields, stored, settings.log_steps, settings.fsync
+                settings.log,
+                self.core.me,
+                settings.log_fields,
+                stored,
+                settings.log_steps,
+                fsync=self._group_commit is not None,
             )
             self._log = self._files.enter_context(closing(event_log))
 
@@ -237,6 +269,7 @@ class Driver:
             return
         self.roll_back()
         self.flush()
+        self.finish_syncs()
         self.is_running = False
         self._wake_all()
         try:
@@ -288,7 +321,7 @@ class Driver:
             self.require_running()
 
     async def wait_until_verified(self) -> None:
-        """Wait while the state is a backup that a peer may yet refuse."""
+        """Wait while the state may be an old one, which a peer may yet refuse."""
         self._calls_awaiting_verification += 1
         try:
             await self.wait_until(lambda: not self.is_unverified)
@@ -298,7 +331,7 @@ class Driver:
     def explain_blocked(self) -> str | None:
         """Return what the sends of this node wait for, if any do."""
         if self.is_unverified and self._calls_awaiting_verification:
-            return "the node's state is a backup, and it has not met all its peers"
+            return f"{self._explain_doubt()}, and it has not met all its peers"
         return self.blocked.explain()
 
     def pause_at_next_call(self) -> None:
@@ -325,33 +358,52 @@ class Driver:
 
     # Storing and flushing
 
-    async def commit(self) -> None:
-        """Wait until the core's inputs so far are stored. Raises the failure."""
-        self.note_input()
-        await self.wait_for_flush()
+    async def commit(self, entry: bytes | None = None) -> None:
+        """Wait until the core's inputs so far are durable. Raises the failure.
+
+        With the caller's `entry` for the redo log, that may be stored in place of the inputs.
+        """
+        if entry is None:
+            self._has_unstored_input = True
+        else:
+            self._entries.append(entry)
+        self.schedule_flush()
+        self._commit_waiters.append(waiter := self._loop.create_future())
+        await waiter
         if self.failure:
             raise self.failure
 
-    def store_send(self, sent: Sent, depends_on: Dependency) -> bool:
-        """Make a send durable, or return False if that needs `commit`. Raises the failure."""
+    async def wait_for_disk(self) -> None:
+        """Wait until the commits so far are durable. Raises the failure."""
+        if self._group_commit and self._group_commit.covered:
+            waiter = self._loop.create_future()
+            self._group_commit.follow(partial(_wake, [waiter]))
+            await waiter
+        if self.failure:
+            raise self.failure
+
+    async def store_send(self, sent: Sent, depends_on: Dependency) -> None:
+        """Make a send durable. Raises the failure."""
         assert self.storage is not None
-        # Concurrent sends should share the wait for the disk.
-        if self._settings.fsync or self.storage.in_transaction or len(sent.payload) > MAX_REDO_BYTES:
-            return False
-        if self._has_unstored_input:
+        if self.storage.in_transaction or len(sent.payload) > MAX_REDO_BYTES:
+            await self.commit()
+        elif self._group_commit:  # the redo log cannot repeat a send that follows other input
+            await self.commit(None if self._has_unstored_input else self._redo.encode_send(sent, depends_on))
+        elif self._has_unstored_input:
             self.flush()
             self.require_running()
         else:
             self._append(self.storage, self._redo.encode_send(sent, depends_on))
-        return True
 
-    def store_confirmation(self, position: int) -> bool:
-        """Make a confirmation durable, or return False if that needs `commit`. Raises the failure."""
+    async def store_confirmation(self, position: int) -> None:
+        """Make a confirmation durable. Raises the failure."""
         assert self.storage is not None
-        if self.storage.in_transaction:
-            return False
-        self._append(self.storage, self._redo.encode_confirmation(position))
-        return True
+        entry = self._redo.encode_confirmation(position)
+        if self._group_commit or self.storage.in_transaction:
+            await self.commit(entry)
+        else:
+            self._append(self.storage, entry)
+        self.confirmed = max(self.confirmed, position)
 
     def _append(self, storage: Storage, entry: bytes) -> None:
         try:
@@ -373,22 +425,52 @@ class Driver:
             self._loop.call_soon(self._flush_if_due)
 
     def _flush_if_due(self) -> None:
-        if self._is_flush_due:
+        if self._is_flush_due and not (self._group_commit and self._group_commit.covered):
+            self._syncs_in_a_row = 0
             self.flush()
 
-    def flush(self, ends_transaction: bool = False) -> None:
-        """Store what the core has done, and only then let peers and the application see it.
+    def _schedule_flush_after_sync(self) -> None:
+        self._loop.call_soon(self._flush_after_sync)  # the tasks that the sync has woken run first
 
-        While the application's SQL is open, this is put off until the call that `ends_transaction`.
+    def _flush_after_sync(self) -> None:
+        """Store the input that has come during a sync, and the next calls of the tasks that have waited for it."""
+        assert self.storage is not None and self._group_commit is not None
+        if not self._is_flush_due or self._group_commit.covered:
+            return
+        self._syncs_in_a_row = self._syncs_in_a_row + 1 if self._commit_waiters else 0
+        is_in_loop = self._syncs_in_a_row >= SYNCS_BEFORE_LOOP and time.monotonic() < self._loop_flush_deadline
+        if not is_in_loop or self.storage.in_transaction or self.core.requested_change:
+            self.flush()
+        elif len(self._entries) < len(self._commit_waiters):
+            self.flush(holds_frames=True)
+        else:
+            try:
+                self.storage.append(b"".join(self._entries))
+            except StorageError as error:
+                return self.fail(error)
+            self._group_commit.add(partial(_wake, self._take_commit_waiters()))
+
+    def _take_commit_waiters(self) -> list[asyncio.Future[None]]:
+        waiters, self._commit_waiters, self._entries = self._commit_waiters, [], []
+        return waiters
+
+    def flush(self, ends_transaction: bool = False, holds_frames: bool = False) -> None:
+        """Store what the core has done. Once that is durable, let peers and the application see it.
+
+        While the application's SQL is open, this is put off until the call that `ends_transaction`. If it
+        `holds_frames`, another flush stays due.
         """
-        self._is_flush_due = False
+        self._is_flush_due = holds_frames
         if not self.is_running or self.failure:
             return
         if self.storage and self.storage.in_transaction and not ends_transaction:
             return
         if self.is_unverified and not self._has_met_all_peers():
+            _wake(self._take_commit_waiters())
             return self._wake_waiters()
-        epoch, started = self.core.epoch, time.monotonic()
+        epoch, was_unverified, started = self.core.epoch, self.is_unverified, time.monotonic()
+        if not holds_frames:
+            self._loop_flush_deadline = started + SECONDS_BETWEEN_PAUSES
         try:
             if self.is_unverified:
                 self._adopt_backup()
@@ -396,12 +478,17 @@ class Driver:
                 self.core.confirm(self.last_read)
                 self.last_read = None
             self.blocked.retry()
-            changes, frames, deliveries, history = self.core.take_output(self.network.writable)
+            changes, frames, deliveries, history = self.core.take_output(() if holds_frames else self.network.writable)
             changes.update(self._own_changes)
             self._own_changes.clear()
-            self._store(changes, history, epoch)
-            for peer, frame in frames:
-                self.network.write(peer, frame)
+            has_committed = self._store(changes, history, epoch)
+            release = partial(self._release, frames, deliveries, self.core.unconfirmed.start - 1)
+            if self.storage and self._group_commit and has_committed:
+                self._group_commit.add(partial(self._note_synced, self.storage, self.storage.writes))
+            self._after_commits(release)
+            self._after_commits(partial(_wake, self._take_commit_waiters()))
+            if was_unverified:  # as at the start
+                self.finish_syncs()
             if self.core.epoch != epoch:
                 self._enter_epoch()
             elif self.core.addresses != self._addresses:
@@ -410,23 +497,55 @@ class Driver:
             return self.fail(error)
         if changes:
             self._turn_budget.flush_seconds = time.monotonic() - started
-        self.deliveries.extend(deliveries)
         self._report_undeliverable()
-        if self.failed_positions:
-            self._report_skipped()
-        self._wake_waiters()
-        if self._ticker is None and self.core.needs_tick:
+        if self._ticker is None and self.core.needs_tick and not self.failure:
             self._ticker = self._loop.call_later(TICK_SECONDS, self._tick)
 
-    def _store(self, changes: Changes, history: list[Sent | Delivery], epoch: int) -> None:
+    def _store(self, changes: Changes, history: list[Sent | Delivery], epoch: int) -> bool:
+        """Write the log and commit, and return whether there was anything to commit."""
         if self._log and ((steps := self.core.take_step_records()) or changes):
             changes.update(self._log.write(history, steps, epoch))
+        self._has_unstored_input = False
         if self.storage and (changes or self.storage.in_transaction):
             self.storage.commit(changes)
-        self._has_unstored_input, self.confirmed = False, self.core.unconfirmed.start - 1
+            return True
+        return False
+
+    def _after_commits(self, action: Callable[[], None]) -> None:
+        """Run `action` once the commits so far are durable, or have failed."""
+        if self._group_commit:
+            self._group_commit.follow(action)
+        else:
+            action()
+
+    def finish_syncs(self) -> None:
+        """Block until the commits so far are durable. This is for rare events, which cannot wait in the event loop."""
+        if self._group_commit:
+            self._group_commit.finish()
+
+    def _note_synced(self, storage: Storage, writes: int) -> None:
+        try:
+            if not self.failure:
+                storage.note_synced(writes)
+        except StorageError as error:
+            self.fail(error)
+
+    def _release(self, frames: list[tuple[int, bytes]], deliveries: list[Delivery], confirmed: int) -> None:
+        """Let peers and the application see the output of a flush."""
+        if self.failure:
+            return
+        self._write_frames(frames)
+        self.deliveries.extend(deliveries)
+        self.confirmed = max(self.confirmed, confirmed)
+        self._wake_waiters()
+
+    def _write_frames(self, frames: list[tuple[int, bytes]]) -> None:
+        for peer, frame in frames:
+            if not self.failure and self.network.peers[peer].connections:  # or else the next connection resends
+                self.network.write(peer, frame)
 
     def _adopt_backup(self) -> None:
-        """Go on from a backup that no peer has refused, and remove its mark."""
+        """Go on from a state that no peer has refused, and remove the mark of a backup."""
         assert self.storage is not None
         self._open_log(self.storage.read())
         self.is_unverified = False
@@ -444,6 +563,7 @@ class Driver:
         self.note_input()
 
     def _follow_addresses(self, replaced: tuple[int, ...]) -> None:
+        self.finish_syncs()  # the last frames are for the former peers
         self._addresses = self.core.addresses
         self.endpoints = self.endpoints.adopt(self._addresses)
         self.network.change_peers(self.endpoints, replaced)
@@ -453,11 +573,6 @@ class Driver:
         if count > self._reported_undeliverable:
             self._warn(f"undeliverable messages: {count:,}. Read them with node.undeliverable(), and then dismiss them")
         self._reported_undeliverable = count
-
-    def _report_skipped(self) -> None:
-        for position in sorted(each for each in self.failed_positions if each <= self.confirmed):
-            self.failed_positions.remove(position)
-            self._warn(f"delivery {position} is now confirmed although its transaction failed, and will not come again")
 
     def _tick(self) -> None:
         self._ticker = None
@@ -480,9 +595,7 @@ class Driver:
 
     def _wake_waiters(self) -> None:
         waiters, self._flush_waiters = self._flush_waiters, []
-        for waiter in waiters:
-            if not waiter.done():
-                waiter.set_result(None)
+        _wake(waiters)
 
     def _wake_all(self) -> None:
         """End all waiting, since the node has stopped or failed."""
@@ -491,8 +604,15 @@ class Driver:
         if self._watchdog:
             self._watchdog.timer.cancel()
         self._wake_waiters()
+        _wake(self._take_commit_waiters())
         if hasattr(self, "blocked"):
             self.blocked.reject_all(self.failure or NodeClosed("the node was closed before the send"))
+
+
+def _wake(waiters: list[asyncio.Future[None]]) -> None:
+    for waiter in waiters:
+        if not waiter.done():
+            waiter.set_result(None)
 
 
 _started: WeakSet[Driver] = WeakSet()

@@ -18,7 +18,7 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Mapping
 from typing import Any, NamedTuple
 
-from precede.models import Model
+from precede.models import Model, Packet
 from .algorithms import Identity
 from .backlog import Backlog
 from .codec import Codec, unpack
@@ -294,6 +294,14 @@ class Epoch:
     def has_unsent(self) -> bool:
         """Whether the model holds messages of this node that it has not transmitted."""
         return bool(self._contents.unsent)
+
+    def has_messages_for(self, peer: int) -> bool:
+        """Return whether a peer may lack a message, and not just signals, of the packets that are unacknowledged."""
+        packets = self.find_link(peer).list_unacknowledged()
+        if self._is_direct or self._copies.has_any(self.roster.ranks[peer]):
+            return bool(packets)
+        decode = self._packets.decode
+        return any(data[:1] == HANDOVER or isinstance(decode(self._rank, 0, data).packet, Packet) for data in packets)
 
     def has_unsent_up_to(self, number: int) -> bool:
         """Return whether one of those has this number or a lower one."""

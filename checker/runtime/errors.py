@@ -51,6 +51,14 @@ class Deadlock(NodeError):
     """A reply waits for a member that in turn waits for this node to read. Nothing has been sent."""
 
 
+class UnhandledDelivery(NodeError):
+    """The application goes on although the transaction of a delivery has failed. The call has changed nothing."""
+
+
+class MessagesLost(NodeError):
+    """A node without a file has closed, and messages that only it had are lost."""
+
+
 class StorageError(NodeError):
     """The stored state or the log cannot be read or written."""
 

@@ -8,19 +8,21 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
+from itertools import count
 from pathlib import Path
 from typing import Any
 
 import msgpack
 
 from .codec import unpack
-from .errors import StorageError, log
+from .errors import SetupError, StorageError, log
 from .events import Delivery, Sent
 from .files import sync_file, sync_folder
-from .step_records import StepRecord, locate_steps
+from .step_records import STEPS_FORMAT, StepRecord, locate_steps
 
 LogFields = Callable[[bytes], Mapping[str, Any]]
 """Returns further fields of a line from the payload, such as {"topic": "order", "key": 17}."""
@@ -31,17 +33,19 @@ STEPS_ENDED_KEY = "steps ended"
 """Marks that steps were left out. The file of steps then takes no more, since a replay could not cross the gap."""
 DEFAULT_STEP_BYTES = 4 << 20
 
+_STEPS_START = b'{"format": "%s"' % STEPS_FORMAT.encode()
 _encode_json = json.JSONEncoder(default=str).encode
 
 
 class EventLog:
-    """The log of process `me`. All methods raise StorageError.
+    """The log of process `me`. All methods raise StorageError. Opening raises SetupError for another's file.
 
     A node with storage writes lines before it commits their events, and commits the length of the file with them. A
     restart cuts off what lies beyond that length, so the log has each event exactly once. `stored` is what the storage
-    holds, by key. If that is nothing, the node is new, and its log replaces an older file.
+    holds, by key. If that is nothing, the node is new, and begins a new file: an audit cannot tell two runs apart.
+    No line is destroyed. What has to go is set aside in a hidden file beside the log.
 
-    The file of steps ends when it has `max_step_bytes`. It is of use only with the whole log, so it is removed if the
+    The file of steps ends when it has `max_step_bytes`. It is of use only with the whole log, so it is set aside if the
     log has been rotated. With `fsync`, the lines reach the disk before their commit does.
     """
 
@@ -51,22 +55,22 @@ class EventLog:
     ) -> None:  # fmt: skip
         self._me, self._fields, self._max_step_bytes = me, fields, max_step_bytes
         path = Path(path)
-        self._events = _LineFile(path, RECORD_KEY, stored, fsync)
+        self._events = _LineFile(path, RECORD_KEY, stored, fsync, b'{"process": "%d", "kind": "' % me)
         self._steps: _LineFile | None = None
         # There is no place beside a log such as /dev/stdout.
-        if path.is_file() and not path.is_symlink() and os.access(path.parent, os.W_OK):
+        if _is_own_file(path) and not path.is_symlink() and os.access(path.parent, os.W_OK):
             try:
                 self._open_steps(locate_steps(path), stored or {}, fsync)
-            except StorageError:
+            except (SetupError, StorageError):
                 self.close()
                 raise
 
     def _open_steps(self, path: Path, stored: Mapping[str, bytes], fsync: bool) -> None:
         if self._events.has_lost_lines or not self._max_step_bytes:
             with _translate_errors(path):
-                path.unlink(missing_ok=True)
+                _set_aside(path)
         elif not stored or (path.exists() and STEPS_ENDED_KEY not in stored):
-            self._steps = _LineFile(path, STEPS_KEY, stored, fsync)
+            self._steps = _LineFile(path, STEPS_KEY, stored, fsync, _STEPS_START)
 
     def write(self, history: list[Sent | Delivery], steps: list[StepRecord], epoch: int = 1) -> dict[str, bytes]:
         """Add a line for each event and each step, and return the records to commit, by key."""
@@ -105,19 +109,25 @@ class EventLog:
 
 
 class _LineFile:
-    """A file of JSON lines, whose committed length is in `stored` under `key`."""
+    """A file of JSON lines that begins with `start`, and whose committed length is in `stored` under `key`."""
 
-    def __init__(self, path: Path, key: str, stored: Mapping[str, bytes] | None, fsync: bool) -> None:
+    def __init__(self, path: Path, key: str, stored: Mapping[str, bytes] | None, fsync: bool, start: bytes) -> None:
         self._path = path
         with _translate_errors(path):
             path.parent.mkdir(parents=True, exist_ok=True)
-            self._file = open(path, "ab" if stored else "wb")  # noqa: SIM115
+            if _is_own_file(path):
+                if not _continues_with(path, 0, start):
+                    raise SetupError(f"{path} exists, and is no log of this process: give another log=, or move it")
+                if not stored:
+                    _set_aside(path)
+            self._file = open(path, "ab")  # noqa: SIM115
             status = os.fstat(self._file.fileno())
             self._inode, self.length = status.st_ino, status.st_size
             inode, committed = unpack(stored[key]) if stored and key in stored else (None, 0)
             self.has_lost_lines = self.length < committed
-            if inode == self._inode and committed < self.length:
-                self._file.truncate(committed)
+            has_uncommitted = inode == self._inode and committed < self.length and _is_own_file(path)
+            if has_uncommitted and _continues_with(path, committed, start, b'{"step": '):
+                _set_aside(path, committed)
                 self.length = committed
             self._syncs = fsync and path.is_file()
             if self._syncs:
@@ -138,6 +148,43 @@ class _LineFile:
     def close(self) -> None:
         with suppress(OSError):  # `append` has reported it
             self._file.close()
+
+
+def _is_own_file(path: Path) -> bool:
+    """Return whether this is a regular file, other than one to which the program's output is redirected."""
+    if not path.is_file():
+        return False
+    for descriptor in (1, 2):
+        with suppress(OSError):
+            if os.path.samestat(path.stat(), os.fstat(descriptor)):
+                return False
+    return True
+
+
+def _continues_with(path: Path, offset: int, *starts: bytes) -> bool:
+    """Return whether a file has one of `starts` at `offset`, or as much of it as a crash may have left."""
+    with path.open("rb") as file:
+        file.seek(offset)
+        data = file.read(max(map(len, starts))).rstrip(b"\0")
+    return any(start.startswith(data[: len(start)]) for start in starts)
+
+
+def _set_aside(path: Path, offset: int = 0) -> None:
+    """Move the bytes of a file from `offset` on, if it has any, to a new file `.NAME.1` or `.NAME.2` beside it."""
+    if not path.is_file() or path.stat().st_size <= offset:
+        return
+    path = path.resolve()
+    names = (path.with_name(f".{path.name.lstrip('.')}.{number}") for number in count(1))
+    target = next(name for name in names if not os.path.lexists(name))
+    if offset:
+        with path.open("r+b") as file, target.open("xb") as copy:
+            shutil.copymode(path, target)
+            file.seek(offset)
+            shutil.copyfileobj(file, copy)
+            file.truncate(offset)
+    else:
+        path.rename(target)
+    log.warning("lines of %s that are not of the node's present state are now in %s", path, target.name)
 
 
 @contextmanager

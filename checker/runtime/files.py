@@ -7,6 +7,7 @@ import re
 import struct
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -49,12 +50,15 @@ def _set_lock(descriptor: int, command: int, kind: int) -> None:
 
 
 def sync_file(descriptor: int) -> None:
-    """Wait until a file is on the disk. Raises OSError."""
+    """Wait until the contents of a file are on the disk. Raises OSError."""
     if sys.platform == "darwin":  # its fsync leaves the data in the drive's cache
         with suppress(OSError):
             fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
             return
-    os.fsync(descriptor)
+    if sys.platform == "linux":
+        os.fdatasync(descriptor)
+    else:
+        os.fsync(descriptor)
 
 
 def sync_folder(folder: Path) -> None:
@@ -65,6 +69,13 @@ def sync_folder(folder: Path) -> None:
             sync_file(descriptor)
         finally:
             os.close(descriptor)
+
+
+def identify_boot() -> bytes:
+    """Return a value that changes when the machine restarts. Except on Linux, so it may if it sleeps."""
+    with suppress(OSError):
+        return Path("/proc/sys/kernel/random/boot_id").read_bytes()
+    return b"%d" % ((time.time() - time.monotonic()) // 10)  # the time of the boot, without the jitter of the clocks
 
 
 @contextmanager

@@ -134,6 +134,10 @@ class Link:
         """The number of packets that the peer has not acknowledged."""
         return len(self._in_flight) + len(self._queued)
 
+    def list_unacknowledged(self) -> list[bytes]:
+        """Return those packets."""
+        return [*self._in_flight, *self._queued]
+
     @property
     def backlog(self) -> int:
         """The unacknowledged packets; or, once it has reached half of the limit, the `outgoing_weight`."""

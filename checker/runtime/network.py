@@ -51,6 +51,7 @@ _WITHOUT_TLS = ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE")
 class Network:
     """The connections of one node. It calls `on_change` when the core has had an input or a connection has changed, and
     `on_failure` with an error after which the node cannot go on. A peer may be silent for `timeout` seconds.
+    `finish_syncs` makes the core's stored state durable, before a handshake reveals it.
 
     Raises SetupError if it needs the account secret, and cannot use that.
     """
@@ -62,10 +63,14 @@ class Network:
         timeout: float,
         on_change: Callable[[], None],
         on_failure: Callable[[Exception], None],
+        finish_syncs: Callable[[], None],
     ) -> None:
         self._core, self._endpoints, self._on_change, self._on_failure = core, endpoints, on_change, on_failure
         self._timeout, self._secret = timeout, choose_secret(endpoints)
+        self._finish_syncs = finish_syncs
         self.peers: dict[int, Peer] = {}
+        self.departed: set[int] = set()
+        """The peers that have ended a connection themselves, and have opened none since."""
         self._life = secrets.token_bytes(LIFE_BYTES)
         self._handshakes: dict[Connection, asyncio.Task[None]] = {}
         """The accepted connections that are not established yet, oldest first."""
@@ -132,14 +137,13 @@ class Network:
         for peer in self.peers.values():
             peer.disconnect()
 
-    def check_peers(self) -> None:
-        """Send heartbeats, close silent connections, and report absent peers. Call this at regular times."""
+    def check_peers(self) -> list[tuple[int, bytes]]:
+        """Close silent connections, report absent peers, and return heartbeats to write. Call this at regular times."""
         change = self._core.requested_change
         for peer in self.peers.values():
             if (warning := peer.check(self._timeout)) and (not change or change.keeps(peer.number)):
                 log.warning("process %d: %s", self._endpoints.me, warning)
-        for number in self.writable:
-            self.write(number, self._core.build_greeting(number, wants_answer=True))
+        return [(number, self._core.build_greeting(number, wants_answer=True)) for number in self.writable]
 
     def write(self, peer: int, frame: bytes) -> None:
         """Write a frame to a peer that was `writable` when the frame was taken."""
@@ -348,8 +352,11 @@ class Network:
         self._on_change()
 
     def _build_hello(self, peer: int) -> Hello:
+        self._finish_syncs()
         if self._is_closed:  # after a failed commit, the greeting would acknowledge packets that are not stored
             raise ConnectionAbortedError("the node has stopped")
+        if self._core.has_unstored_packets(peer):  # a peer that has forgotten them would take its state for complete
+            raise ConnectionAbortedError("this node has yet to store its last packets")
         greeting = self._core.build_greeting(peer)
         return Hello(self._endpoints.me, self._core.description, self._endpoints.describe_members(), greeting)
 
@@ -414,6 +421,7 @@ class Network:
         if peer.is_reported:
             log.info("process %d: process %d is connected", self._endpoints.me, peer.number)
         peer.add(connection, self._count_received(peer))
+        self.departed.discard(peer.number)
         connection.on_data = peer.note_contact
         self._core.resend(peer.number)
         self._on_change()
@@ -433,6 +441,8 @@ class Network:
             self._problems.report_peer(peer, f"the connection with process {peer.number} is closed", str(error))
         except (OSError, EOFError) as error:
             log.debug("the connection with process %d broke: %r", peer.number, error)
+            if peer.connections == [connection] and not self._is_closed:
+                self.departed.add(peer.number)
         finally:
             peer.remove(connection)
             self._core.resend(peer.number)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import os
 import socket
+import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Generator, Iterable, Mapping
 from contextlib import AbstractAsyncContextManager, suppress
 from typing import Any, Self, TypeVar
@@ -18,11 +19,12 @@ from .blocked_sends import Readers, Route
 from .core import DEFAULT_LIMIT, PREVIOUS, Core, Dependency, Statistics
 from .driver import BACKUP_KEY, AnyPath, Driver, Settings
 from .endpoints import AnyAddress, AnyTls, Endpoints, build_endpoints
-from .errors import ChangeConflict, NodeClosed, PeerRefused, SetupError, log
+from .errors import ChangeConflict, MessagesLost, NodeClosed, NodeError, PeerRefused, SetupError, log
 from .event_log import DEFAULT_STEP_BYTES, LogFields
 from .events import Delivery, NewEpoch, Sent, Status, Undeliverable, Waiting
+from .files import SQLITE_SUFFIXES
 from .peers import CHECKS_PER_TIMEOUT
-from .roster import join_numbers, require_numbers
+from .roster import require_numbers
 from .transactions import Transaction, Transactions
 
 _REUSABLE_DESTINATIONS = (frozenset, set, int)
@@ -37,7 +39,7 @@ def connect(
     me: int,
     peers: Mapping[int, AnyAddress],
     path: AnyPath | None = None,
-    fsync: bool = False,
+    fsync: bool = True,
     secret: bytes | str | None = None,
     ssl: AnyTls | None = None,
     insecure: bool = False,
@@ -63,19 +65,22 @@ def connect(
             nodes, which may start in any order. After `change_members`, the members in the node's file replace it,
             with a warning, unless it has the same members at new addresses or `epoch` is the present one.
         path: An SQLite file for the state, from which the node goes on after a crash.
-        fsync: Wait for the disk at each commit, so that the state also survives a power failure.
+        fsync: Wait for the disk, so that the state in `path` also survives a power failure. With False, the node
+            starts after one as from a backup.
         secret: At least 16 bytes that all members share. They authenticate every frame, but do not encrypt it.
             Without `secret` and `ssl`, the node uses the secret of this account, and admits no node of another.
         ssl: Contexts for mutual TLS, as `load_tls` returns them. Addresses beyond loopback need them.
         insecure: Allow addresses beyond loopback without `ssl`. Without `secret` and `ssl`, also admit anybody.
         listen: The address or socket to listen on, if it is not this process's entry in `peers`.
         via: Other addresses by which to reach some peers, such as those of tunnels.
-        log: A file for this node's sends and deliveries, which `precede audit` reads.
+        log: A file for this node's sends and deliveries, which `precede audit` reads. It must be new, empty, or a
+            log of this process. That of an earlier run is moved aside, unless `path` continues that run.
         log_fields: A function from a payload to further fields of its lines in the log.
         log_steps: Up to how many bytes the model's steps are recorded beside the log, for `precede audit --model`.
         limit: How many packets may be on their way to one peer or wait there, and how many deliveries may be
             unconfirmed, before `send` waits. Each counts once more for every full 4 KiB.
         linger: For how many seconds closing waits until the peers have acknowledged all that was sent.
+            Without `path` it then raises MessagesLost, unless this is 0.
         self_addressed: Let messages go to their own sender, through the algorithm. None: as the model declares.
         group: A name for this life of the group. Peers and files with another name, or with none, are refused.
         epoch: For a member that joins or replaces another: the epoch that `change_members` begins with it.
@@ -88,7 +93,8 @@ def connect(
     """
     is_first_epoch = epoch == 1 and (path is None or not os.path.exists(path))
     endpoints = build_endpoints(me, peers, listen, via, secret, ssl, insecure, is_first_epoch)
-    if path is not None and log is not None and os.path.abspath(path) == os.path.abspath(log):
+    own_files = [os.path.realpath(path) + suffix for suffix in ("", *SQLITE_SUFFIXES)] if path is not None else []
+    if log is not None and os.path.realpath(log) in own_files:
         raise SetupError("path and log must be different files")
     if not isinstance(linger, int | float) or not linger >= 0:
         raise SetupError(f"linger={linger!r}: give a number of seconds")
@@ -115,6 +121,9 @@ class Node:
         self._driver = Driver(model, endpoints, settings)
         self._transactions = Transactions(self._driver, settings.timeout)
         self._has_started = False
+        self._exception_at_start: BaseException | None = None
+        """The exception whose handler has started the node, if any. It is not on its way when the node closes."""
+        self._seen_undeliverable: set[Undeliverable] = set()
         self._readers = Readers()  # the tasks that read deliveries; a send of such a task counts as a reply
 
     @property
@@ -135,7 +144,7 @@ class Node:
             if self._driver.is_running:
                 return self
             raise NodeClosed("a node cannot be started again: call connect for a new one")
-        self._has_started = True
+        self._has_started, self._exception_at_start = True, sys.exception()
         try:
             await self._driver.start()
         except BaseException:
@@ -144,18 +153,39 @@ class Node:
         return self
 
     async def close(self) -> None:
-        """Stop the node, after waiting up to `linger` seconds for the peers to acknowledge all that it has sent."""
+        """Stop the node, after waiting up to `linger` seconds for the peers to acknowledge all that it has sent.
+
+        Without `path`, raises MessagesLost if messages end with the node, unless `linger` is 0. While an exception is
+        being handled, as in a `finally`, it only logs that, so as not to replace the exception.
+        """
+        is_unwinding = sys.exception() not in (None, self._exception_at_start)
+        await self._stop(self._settings.linger, raises=not is_unwinding)
+
+    async def _stop(self, linger: float, raises: bool) -> None:
         driver = self._driver
+        was_running = driver.is_running
         try:
-            if driver.is_running and not driver.failure:
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(self._settings.linger):
+            if linger and driver.is_running and not driver.failure:
+                with suppress(TimeoutError) if raises else suppress(TimeoutError, NodeError):
+                    async with asyncio.timeout(linger):
                         await driver.wait_until(lambda: driver.core.is_flushed)
-                if not driver.core.is_flushed and not driver.storage:
-                    peers = join_numbers(driver.core.unacknowledged()) or "its peers"
-                    log.warning("process %d stops with packets that %s may never get", self.me, peers)
         finally:
             await driver.stop()
+        if was_running and not driver.storage and (loss := self._explain_loss()):
+            if raises and self._settings.linger:
+                raise MessagesLost(f"process {self.me} has closed without path=, and {loss}") from driver.failure
+            log.warning("process %d has closed without path=, and %s", self.me, loss)
+
+    def _explain_loss(self) -> str | None:
+        """Return which messages end with a node that has no file, if any."""
+        core = self._core
+        if unflushed := core.explain_unflushed(self._driver.network.departed):
+            return f"{unflushed}: `await node.flush()` first, or give linger=0 to drop them"
+        if any(isinstance(error, Exception) for error in self._transactions.failed.values()):  # not just cancelled
+            return "the transaction of a delivery has failed: retry it, or give it up with `await node.confirm(...)`"
+        if not self._seen_undeliverable.issuperset(core.undeliverable):
+            return "it has undeliverable messages: read them first, with node.undeliverable()"
+        return None
 
     def __await__(self) -> Generator[Any, None, Self]:
         return self.start().__await__()
@@ -165,8 +195,12 @@ class Node:
 
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
         if kind is not None:
-            return await self._driver.stop()
-        await self.close()
+            return await self._stop(linger=0, raises=False)
+        try:
+            await self._stop(self._settings.linger, raises=True)
+        except MessagesLost:
+            if not self._driver.failure:  # or else that is the cause
+                raise
         if self._driver.failure:
             raise self._driver.failure
 
@@ -195,8 +229,8 @@ class Node:
         if sent is None:
             route = self._find_route(to, is_reply or self._readers.has_delegated())
             return await self._send_later(route, payload, depends_on)
-        if driver.storage and not driver.store_send(sent, depends_on):
-            await driver.commit()
+        if driver.storage:
+            await driver.store_send(sent, depends_on)
         if driver.count_call():
             await asyncio.sleep(0)
         return sent
@@ -208,13 +242,15 @@ class Node:
     async def _send_later(self, route: Route, payload: bytes, depends_on: Dependency) -> Sent:
         payload = self._core.prepare(payload, route.to, depends_on).payload
         sent = await self._driver.blocked.wait(route, payload, depends_on)
-        if self._driver.failure:  # the send was accepted, but could not be stored
-            raise self._driver.failure
+        await self._driver.wait_for_disk()
         assert sent is not None
         return sent
 
     def receive(self) -> Coroutine[Any, Any, Delivery]:
-        """Await this for the next delivery. With `path`, it is repeated after a restart until you `confirm` it."""
+        """Await this for the next delivery. With `path`, it is repeated after a restart until you `confirm` it.
+
+        Raises UnhandledDelivery if an earlier one's transaction has failed, and is neither retried nor given up.
+        """
         self._readers.add_current_task()  # now, since another task may run the coroutine
         return self._receive()
 
@@ -223,8 +259,11 @@ class Node:
         if driver.count_call():
             await asyncio.sleep(0)
         self._require_usable()
+        failed = self._transactions.failed
         if not driver.deliveries:
-            await driver.wait_until(lambda: driver.deliveries)
+            await driver.wait_until(lambda: driver.deliveries or failed)
+        if failed:
+            self._transactions.require_handled()
         delivery = driver.deliveries.popleft()
         if not driver.storage:
             if driver.last_read is None:
@@ -233,20 +272,24 @@ class Node:
         return delivery
 
     async def confirm(self, delivery: Delivery | NewEpoch) -> None:
-        """Say that this delivery and all before it must not be repeated. Without `path` there is no need to."""
+        """Say that this delivery and all before it must not be repeated. Without `path`, this is needed only to give up
+        a delivery whose transaction has failed. Raises UnhandledDelivery if that of an earlier one has."""
         self._require_usable()
         driver = self._driver
+        if self._transactions.failed:
+            self._transactions.require_handled(before=delivery)
+            self._transactions.failed.pop(delivery, None)
         if isinstance(delivery, NewEpoch):
             if delivery in driver.core.new_epochs:
                 driver.core.confirm(delivery)
                 await driver.commit()
         elif driver.storage and delivery.position > driver.confirmed:
             driver.core.confirm(delivery)
-            if not driver.store_confirmation(delivery.position):
-                await driver.commit()
+            await driver.store_confirmation(delivery.position)
 
     def __aiter__(self) -> AsyncIterator[Delivery]:
-        """Yield deliveries until the node is closed. Asking for the next one confirms the last."""
+        """Yield deliveries until the node is closed. Asking for the next one confirms the last, or raises
+        UnhandledDelivery if its transaction has failed."""
         self._readers.add_current_task()
         return self._iterate(self.receive)
 
@@ -265,6 +308,9 @@ class Node:
             while True:
                 item = await receive()
                 yield item
+                if self._transactions.failed:
+                    self._require_usable()
+                    self._transactions.require_handled()
                 # Without a file, reading has confirmed a delivery. An atomic set is confirmed as a whole.
                 if not isinstance(item, Delivery) or (self._driver.storage and not item.has_more):
                     await self.confirm(item)
@@ -273,7 +319,9 @@ class Node:
         self._require_usable()
         self._readers.add_current_task()
         driver, new_epochs = self._driver, self._core.new_epochs
-        await driver.wait_until(lambda: driver.deliveries or (new_epochs and not driver.is_unverified))
+        failed = self._transactions.failed
+        await driver.wait_until(lambda: driver.deliveries or failed or (new_epochs and not driver.is_unverified))
+        self._transactions.require_handled()
         if new_epoch := next(iter(new_epochs), None):
             is_delivery_first = driver.deliveries and driver.deliveries[0].position <= new_epoch.position
             if not is_delivery_first:
@@ -291,7 +339,8 @@ class Node:
         one commit when the block ends; none of them if it raises, or if the process is killed.
 
         Entering waits while the messages of an earlier transaction are beyond a limit. With `read_only` it waits only
-        for an open transaction, and the block can neither write nor send. Raises SetupError or Deadlock.
+        for an open transaction, and the block can neither write nor send. Raises SetupError or Deadlock, or
+        UnhandledDelivery if the transaction of an earlier delivery has failed.
         """
         return self._transactions.open(delivery, read_only)
 
@@ -350,6 +399,7 @@ class Node:
 
     def undeliverable(self) -> list[Undeliverable]:
         """Return the messages that will never be delivered, in causal order. They are stored until `dismiss`."""
+        self._seen_undeliverable = set(self._core.undeliverable)
         return list(self._core.undeliverable)
 
     async def dismiss(self, messages: Iterable[Undeliverable]) -> None:
@@ -362,7 +412,8 @@ class Node:
     async def backup(self, target: AnyPath) -> None:
         """Copy the node's state, with the application's tables, to the one file `target`. The node pauses meanwhile.
 
-        Raises SetupError without `path`, or StorageError; the node goes on, and an older `target` is kept.
+        It replaces only an earlier backup of this node. Raises SetupError without `path`, or StorageError; the node
+        goes on, and `target` is unchanged.
         """
         self._require_usable()
         storage = self._driver.require_storage("backup")

@@ -7,17 +7,20 @@ sends, and none of their packets has left, so each message gets the number and t
 from __future__ import annotations
 
 from collections.abc import Iterable
+from io import BytesIO
 
 import msgpack
 
-from .codec import unpack
 from .core import PREVIOUS, Core, Dependency, Outgoing
 from .events import Sent
 from .node_record import report_damage
 
 
 class RedoEncoder:
-    """Makes entries: `[payload, destinations, event or nil]` for a send, and the inbox position for a confirmation."""
+    """Makes entries: `[payload, destinations, event or nil]` for a send, and the inbox position for a confirmation.
+
+    Entries that wait together may be joined, and appended as one.
+    """
 
     def __init__(self) -> None:
         self._pack = msgpack.Packer(buf_size=1024).pack
@@ -40,7 +43,7 @@ def redo(core: Core, entries: Iterable[bytes]) -> None:
     """Repeat the sends and confirmations at a core that has just been restored. Raises StorageError."""
     confirmed = 0
     with report_damage():
-        for entry in map(unpack, entries):
+        for entry in msgpack.Unpacker(BytesIO(b"".join(entries)), use_list=False):
             if type(entry) is int:
                 confirmed = max(confirmed, entry)
             else:

@@ -10,17 +10,30 @@ import os
 import sqlite3
 import threading
 from collections.abc import Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 from zlib import crc32
 
 from .application_sql import ApplicationSql, Parameters
+from .codec import unpack
 from .errors import StorageError, log
 from .files import SQLITE_SUFFIXES, create_temporary, remove_temporaries
+from .frames import INSTANCE_BYTES
 from .journal import Changes
+from .node_record import report_damage
+from .roster import Roster
 from .tables import PAGE_BYTES, DamagedTables, Tables, read_records
-from .wal import APPLICATION_ID, NEEDS_WAL, Checkpointer, has_foreign_wal, is_damaged, locate_wal
+from .wal import (
+    APPLICATION_ID,
+    NEEDS_WAL,
+    UNSYNCED,
+    Checkpointer,
+    has_foreign_wal,
+    is_damaged,
+    locate_wal,
+    read_application_id,
+)
 
 LEGACY_APPLICATION_ID = int.from_bytes(b"prcd")
 """Marks a file of earlier releases, with the one table `records`. Those releases refuse a file with any other ID."""
@@ -33,14 +46,14 @@ _STRUCTURAL_FINDINGS = ("*** in database", "wrong # of entries in index")
 class Storage:
     """The file at `path`, which is created if need be, and locked while it is open. Methods raise StorageError.
 
-    A commit or an appended entry survives the end of the process. With `fsync` it also survives a power failure, and
-    waits for the disk. A file of an earlier release is migrated at the first write.
+    A commit or an appended entry survives the end of the process, and after `sync` also a power failure. `fsync` says
+    that the owner calls that before it acts on a commit. A file of an earlier release is migrated at the first write.
     """
 
     def __init__(self, path: str | os.PathLike[str], fsync: bool) -> None:
         self._name = Path(path)  # as the user gave it, for messages
         self._path = Path(os.path.realpath(path))
-        self._thread = threading.get_ident()
+        self._thread, self._fsync = threading.get_ident(), fsync
         self.in_transaction = False
         """Whether `execute` was called since the last `commit` or `rollback`."""
         self._are_tables_current = False
@@ -52,6 +65,8 @@ class Storage:
             if not self._path.exists():
                 _create_store(self._path)
             self._check_files()
+            wal = locate_wal(self._path)  # SQLite would remove the evidence
+            wal_status, is_wal_damaged = wal.stat() if wal.exists() else None, is_damaged(wal)
             self._database = on_failure.enter_context(closing(_connect(self._path, fsync)))
             self._tables = Tables(self._database)
             self._check_database()
@@ -60,25 +75,33 @@ class Storage:
             self._database.executescript("BEGIN EXCLUSIVE; COMMIT")
             self._application = ApplicationSql(self._database)
             self._checkpointer = Checkpointer(self._database, self._path, fsync)
+            on_failure.callback(self._checkpointer.close)
+            self.may_lack_commits = is_wal_damaged or self._checkpointer.may_lack_writes(self.writes, wal_status)
+            """Whether the file may be behind what its node has done. Each start finds so, until the next write."""
+            if not self.may_lack_commits:
+                self._checkpointer.record_complete()
+            elif self._is_legacy():  # its application ID has no room for the doubt
+                raise StorageError(f"{wal} is damaged: some of its transactions cannot be read")
+            else:
+                self._checkpointer.record_doubt()
             on_failure.pop_all()
 
     def _check_files(self) -> None:
         """Find the damage of which SQLite would remove the evidence."""
         if self._path.stat().st_size == 0:
             raise StorageError(f"{self._name} is damaged, or no regular file: it is empty")
-        if is_damaged(wal := locate_wal(self._path)):
-            raise StorageError(f"{wal} is damaged: some of its transactions cannot be read")
         if has_foreign_wal(self._path):
+            wal = locate_wal(self._path)
             raise StorageError(f"{self._name} is a backup, but {wal} is of the file that it has replaced: remove that")
 
     def _check_database(self) -> None:
-        application_id = self._read_application_id()
+        application_id = read_application_id(self._database)
         if application_id == NEEDS_WAL:
             raise StorageError(
                 f"{self._name} is incomplete: its latest changes are in {locate_wal(self._path)}, which is missing or "
                 "damaged; copy both files of a killed node, and use `backup` for a running one"
             )
-        if application_id not in (APPLICATION_ID, LEGACY_APPLICATION_ID):
+        if application_id not in (APPLICATION_ID, UNSYNCED, LEGACY_APPLICATION_ID):
             raise StorageError(f"{self._name} is a database of another program")
         self._check_structure()
         self.read_appended()  # raises if the redo log is damaged
@@ -108,11 +131,13 @@ class Storage:
         finally:
             self._database.execute("PRAGMA ignore_check_constraints = OFF")
 
-    def _read_application_id(self) -> int:
-        return int(self._database.execute("PRAGMA application_id").fetchone()[0])
-
     def _is_legacy(self) -> bool:
-        return self._read_application_id() == LEGACY_APPLICATION_ID
+        return read_application_id(self._database) == LEGACY_APPLICATION_ID
+
+    @property
+    def writes(self) -> int:
+        """The number of commits and appended entries in the life of the file."""
+        return self._tables.writes
 
     def read(self) -> dict[str, bytes]:
         """Return all records."""
@@ -127,9 +152,12 @@ class Storage:
     def append(self, entry: bytes) -> None:
         """Add an entry to the redo log. No transaction may be open."""
         try:  # a context manager would take a good part of this method's time
-            if not (self._are_tables_current and self._tables.append_to_tail(entry)):
-                with self._write():
-                    self._tables.append_chunk(entry)
+            if self._are_tables_current:
+                self._stamp_unsynced(is_writing=True)
+                if self._tables.append_to_tail(entry):
+                    return self._stamp_unsynced()
+            with self._write():
+                self._tables.append_chunk(entry)
         except (OSError, sqlite3.Error) as error:
             raise _explain(self._name, error) from error
 
@@ -140,6 +168,22 @@ class Storage:
             with self._write():
                 self._tables.write(changes)
 
+    def sync(self) -> None:
+        """Wait until all that has been written is on the disk. Any thread may call this."""
+        try:
+            self._checkpointer.sync()
+        except OSError as error:
+            raise _explain(self._name, error) from error
+
+    def note_synced(self, writes: int) -> None:
+        """Record that so many `writes` are on the disk, so that a file with fewer `may_lack_commits`."""
+        with _translate_errors(self._name):
+            self._checkpointer.stamp(writes)
+
+    def _stamp_unsynced(self, is_writing: bool = False) -> None:
+        if not self._fsync:
+            self._checkpointer.stamp(self.writes, is_writing)
+
     @contextmanager
     def _write(self) -> Iterator[None]:
         """Commit the block's changes to the tables, together with the application's if there are any."""
@@ -149,6 +193,7 @@ class Storage:
         with self._database:
             yield
         self._are_tables_current = True
+        self._stamp_unsynced()
 
     def _begin(self) -> None:
         must_reload, self._are_tables_current = not self._are_tables_current, False
@@ -156,7 +201,8 @@ class Storage:
             if self._is_legacy():
                 _migrate(self._database)
             self._tables.load()
-        self._checkpointer.prepare_write()
+        self._checkpointer.prepare_write(self.writes)
+        self._stamp_unsynced(is_writing=True)
         self._database.execute("BEGIN")
         self._are_tables_current = True
 
@@ -203,27 +249,29 @@ class Storage:
             self.in_transaction = False
             with _translate_errors(self._name):
                 self._database.rollback()
+                self._stamp_unsynced()
 
     def backup(self, target: str | os.PathLike[str], extra: Changes) -> None:
         """Replace `target` atomically by a copy in one file, with the redo log and with the changes `extra`.
 
-        No transaction may be open. A failure leaves both this store and `target` as they were.
+        A `target` that is not empty must be such a copy of the same node. No transaction may be open. A failure leaves
+        both this store and `target` as they were.
         """
         path = Path(os.path.realpath(target))
         with _translate_errors(Path(target)):
-            if refusal := self._explain_refused_target(path):
+            if refusal := self._explain_refused_target(path, extra):
                 raise StorageError(f"cannot back up to {target}: {refusal}")
             owner = crc32(b"%d %s" % (self._path.stat().st_ino, bytes(self._path)))
             remove_temporaries(path, owner)
             with create_temporary(path, owner) as temporary:
-                with closing(_connect(temporary, fsync=True)) as copy:
+                with closing(_connect(temporary)) as copy:
                     self._database.backup(copy)
                     if self._is_legacy():
                         _migrate(copy)
                     _amend_copy(copy, extra)
                 temporary.replace(path)
 
-    def _explain_refused_target(self, path: Path) -> str | None:
+    def _explain_refused_target(self, path: Path, extra: Changes) -> str | None:
         if self.in_transaction:
             return "a transaction is open"
         if path.exists() and not path.is_file():
@@ -235,12 +283,22 @@ class Storage:
         for companion in (locate_wal(path), Path(f"{path}-journal")):
             if companion.exists():
                 return f"{companion.name} exists, so a node or another program is using it, or was killed while it did"
+        if path.exists() and path.stat().st_size and not self._is_own_backup(path, extra):
+            return "it exists, and is no backup of this node. Choose another name, or delete it"
         return None
+
+    def _is_own_backup(self, path: Path, extra: Changes) -> bool:
+        """Return whether a file has the marks `extra`, which a node removes when it goes on from a backup."""
+        try:
+            with closing(sqlite3.connect(f"{path.as_uri()}?immutable=1", uri=True)) as database:
+                records = read_records(database, "precede_records")
+        except (sqlite3.Error, UnicodeDecodeError):
+            return False
+        return extra.keys() <= records.keys() and _find_owner(records) == _find_owner(self.read())
 
     def close(self) -> None:
         """Release the file. SQL that was not committed is undone."""
         self.in_transaction = False
-        self._database.close()
         self._checkpointer.close()
 
     def abandon(self) -> None:
@@ -252,16 +310,26 @@ class Storage:
         self._checkpointer.abandon()
 
 
+def _find_owner(records: dict[str, bytes]) -> tuple[int, bytes] | None:
+    """Return the process number and the instance number of the node that has written the records, if one has."""
+    with suppress(StorageError), report_damage():
+        record = dict(unpack(records["node"]))
+        rank = Roster(*record["roster"]).ranks[record["me"]] if record["version"] > 1 else record["me"]
+        return record["me"], record["instances"][(rank - 1) * INSTANCE_BYTES : rank * INSTANCE_BYTES]
+    return None
+
+
 def _is_file_error(error: sqlite3.Error) -> bool:
     """Return whether the file is to blame. It is not if the application has let a full-text index become outdated."""
     code = getattr(error, "sqlite_errorcode", 0)
     return code & 0xFF in _FILE_ERRORS and code != sqlite3.SQLITE_CORRUPT_VTAB  # the higher bits give details
 
 
-def _connect(path: Path, fsync: bool = False) -> sqlite3.Connection:
+def _connect(path: Path, fsync: bool = True) -> sqlite3.Connection:
     database = sqlite3.connect(path, timeout=0, isolation_level=None)
     database.execute("PRAGMA locking_mode = EXCLUSIVE")
     database.execute(f"PRAGMA fullfsync = {int(fsync)}")  # on macOS, only this empties the drive's cache
+    database.execute("PRAGMA checkpoint_fullfsync = ON")  # even without `fsync`, or a power failure could corrupt it
     return database
 
 
@@ -306,6 +374,7 @@ def _amend_copy(copy: sqlite3.Connection, changes: Changes) -> None:
     entries = tables.load()
     with copy:
         copy.execute("BEGIN")
+        copy.execute(f"PRAGMA application_id = {APPLICATION_ID}")
         tables.write(changes)
         for entry in entries:
             tables.append_chunk(entry)

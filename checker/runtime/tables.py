@@ -4,7 +4,7 @@
 |---|---|
 | `precede_records` | one for each record. The keys have no index; their row IDs are kept in memory |
 | `precede_redo` | the older part of the redo log, in chunks |
-| `precede_tail` | exactly one, of a fixed size: a checksum, and the newest part of the redo log |
+| `precede_tail` | exactly one, of a fixed size: a checksum, the newest part of the redo log, and a count of writes |
 
 So appending an entry usually rewrites one page, and even the loss of the last entry is noticed. The checksum (CRC-32)
 covers the number of records, the record `log`, and the redo log. The core has a checksum of its own for its records.
@@ -26,6 +26,9 @@ _LOG_KEY = "log"
 _TAIL_HEADER = struct.Struct(">IH")
 """The checksum, and how many of the following bytes are in use."""
 _TAIL_START = _TAIL_HEADER.size
+_WRITES = struct.Struct(">Q")
+"""The end of the tail. Releases up to 0.15 have left zeros there, or the end of a full redo log."""
+_TAIL_ROOM = TAIL_BYTES - _WRITES.size
 _BATCH_ROWS = (64, 8, 1)
 """The numbers of rows in one statement. There are few, so that all statements stay compiled."""
 _LENGTH_BYTES = 4
@@ -49,6 +52,8 @@ class Tables:
         """The value in `precede_tail`. `_checksum` and `_length` are its header."""
         self._checksum = self._length = 0
         self._has_chunks = False
+        self.writes = 0
+        """How often the tables have been changed."""
 
     def create(self) -> None:
         """Create the tables, without any records."""
@@ -74,6 +79,7 @@ class Tables:
             raise DamagedTables("its checksum is missing")
         self._checksum, self._length = _TAIL_HEADER.unpack_from(self._tail)
         self._has_chunks = bool(chunks)
+        (self.writes,) = _WRITES.unpack_from(self._tail, -_WRITES.size) if self._length <= _TAIL_ROOM else (0,)
         redo_log = chunks + self._read_tail()
         if crc32(redo_log, self._checksum_records()) != self._checksum:
             raise DamagedTables("its contents do not match their checksum")
@@ -120,13 +126,13 @@ class Tables:
     def append_to_tail(self, entry: bytes) -> bool:
         """Append an entry if the tail has room, and return whether it had. This needs no explicit transaction."""
         length = self._length + _LENGTH_BYTES + len(entry)
-        if length > TAIL_BYTES:
+        if length > _TAIL_ROOM:
             return False
         data = len(entry).to_bytes(_LENGTH_BYTES) + entry
         checksum, tail = crc32(data, self._checksum), self._tail
         tail[_TAIL_START + self._length : _TAIL_START + length] = data
         _TAIL_HEADER.pack_into(tail, 0, checksum, length)
-        self._cursor.execute(_WRITE_TAIL, (tail,))
+        self._write_tail()
         self._checksum, self._length = checksum, length
         return True
 
@@ -143,7 +149,12 @@ class Tables:
     def _clear_tail(self, checksum: int) -> None:
         self._checksum, self._length = checksum, 0
         self._tail = bytearray(_TAIL_HEADER.pack(checksum, 0) + bytes(TAIL_BYTES))
+        self._write_tail()
+
+    def _write_tail(self) -> None:
+        _WRITES.pack_into(self._tail, -_WRITES.size, self.writes + 1)
         self._cursor.execute(_WRITE_TAIL, (self._tail,))
+        self.writes += 1
 
 
 def read_records(database: sqlite3.Connection, table: str) -> dict[str, bytes]:

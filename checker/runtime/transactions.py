@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Iterable
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Iterable, Iterator
+from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
 from typing import Any
 
@@ -12,7 +12,7 @@ from .application_sql import Parameters
 from .blocked_sends import Route
 from .core import PREVIOUS, Dependency, Outgoing
 from .driver import Driver
-from .errors import SetupError, StorageError, log
+from .errors import SetupError, StorageError, UnhandledDelivery, log
 from .events import Delivery, NewEpoch
 
 
@@ -57,6 +57,15 @@ _enclosing: ContextVar[tuple[Transaction, ...]] = ContextVar("enclosing", defaul
 """The transactions inside whose blocks the current task runs, or has been created."""
 
 
+def _locate(item: Delivery | NewEpoch) -> tuple[int, int]:
+    """Return a key that sorts deliveries and the beginnings of epochs as the application gets them."""
+    return item.position, item.epoch if isinstance(item, NewEpoch) else 0
+
+
+def _describe(item: Delivery | NewEpoch) -> str:
+    return f"the beginning of epoch {item.epoch}" if isinstance(item, NewEpoch) else f"delivery {item.position}"
+
+
 class Transactions:
     """Runs the transactions of one node, one at a time. `current` is the open one.
 
@@ -69,6 +78,17 @@ class Transactions:
         self._last_delivery: Delivery | NewEpoch | None = None
         self._routes: set[Route] = set()
         """The routes of committed messages that may be beyond their limit."""
+        self.failed: dict[Delivery | NewEpoch, BaseException] = {}
+        """The items whose last transaction has raised, and that are not confirmed, each with the exception."""
+
+    def require_handled(self, before: Delivery | NewEpoch | None = None) -> None:
+        """Raise UnhandledDelivery if the transaction of an item has failed: of any, or of one `before` this."""
+        first = min(self.failed, key=_locate, default=None)
+        if first and (before is None or _locate(first) < _locate(before)):
+            raise UnhandledDelivery(
+                f"the transaction of {_describe(first)} has failed, and going on would drop it: retry it, or give it "
+                "up with `await node.confirm(...)`"
+            ) from self.failed[first]
 
     def require_outside(self) -> None:
         """Raise SetupError if the caller is inside the open transaction, and so would wait for itself."""
@@ -80,6 +100,23 @@ class Transactions:
     @asynccontextmanager
     async def open(self, delivery: Delivery | NewEpoch | None, read_only: bool = False) -> AsyncIterator[Transaction]:
         """Yield a transaction, and commit it unless the block raises."""
+        if delivery is not None and not isinstance(delivery, Delivery | NewEpoch):
+            raise SetupError(f"a transaction takes a delivery or nothing, not {type(delivery).__name__}")
+        try:
+            await self._wait_for_turn(delivery, read_only)
+            async with self._lock:
+                if read_only:  # it must not show what a power failure could still undo
+                    await self._driver.wait_for_disk()
+                with self._run(delivery, read_only) as transaction:
+                    yield transaction
+        except BaseException as error:
+            if delivery and not self._is_confirmed(delivery):
+                self.failed[delivery] = error
+            raise
+        if not read_only:
+            await self._outlast_cancellation()
+
+    async def _wait_for_turn(self, delivery: Delivery | NewEpoch | None, read_only: bool) -> None:
         if not read_only:
             await self._driver.wait_until_verified()
         elif delivery is not None:
@@ -93,24 +130,30 @@ class Transactions:
         self._driver.pause_at_next_call()
         if not read_only:
             await self._wait_for_room(is_reply=delivery is not None)
-        async with self._lock:
-            self._require_unconfirmed(delivery)
-            self.current = transaction = Transaction(self._driver, read_only)
-            token = _enclosing.set((*_enclosing.get(), transaction))
-            warning = asyncio.get_running_loop().call_later(self._patience, self._warn)
-            try:
-                yield transaction
-                if not read_only:
-                    self._commit(transaction, delivery)
-            except BaseException:
-                if isinstance(delivery, Delivery) and self._driver.storage:
-                    self._driver.failed_positions.add(delivery.position)
-                raise
-            finally:
-                warning.cancel()
-                self.current, transaction._is_open = None, False
-                self._driver.roll_back()
-                _enclosing.reset(token)
+
+    @contextmanager
+    def _run(self, delivery: Delivery | NewEpoch | None, read_only: bool) -> Iterator[Transaction]:
+        self._require_next(delivery)
+        self.current = transaction = Transaction(self._driver, read_only)
+        token = _enclosing.set((*_enclosing.get(), transaction))
+        warning = asyncio.get_running_loop().call_later(self._patience, self._warn)
+        try:
+            yield transaction
+            if not read_only:
+                self._commit(transaction, delivery)
+        finally:
+            warning.cancel()
+            self.current, transaction._is_open = None, False
+            self._driver.roll_back()
+            _enclosing.reset(token)
+
+    async def _outlast_cancellation(self) -> None:
+        """Wait for the disk. A cancellation is put off, since it would make a committed transaction look undone."""
+        try:
+            await self._driver.wait_for_disk()
+        except asyncio.CancelledError:
+            self._driver.finish_syncs()
+            asyncio.get_running_loop().call_soon(_cancel_again, asyncio.current_task())
 
     def _warn(self) -> None:
         log.warning(
@@ -124,29 +167,36 @@ class Transactions:
                 await self._driver.blocked.wait(route, None)
             self._routes.discard(route)
 
-    def _require_unconfirmed(self, delivery: Delivery | NewEpoch | None) -> None:
+    def _is_confirmed(self, item: Delivery | NewEpoch) -> bool:
+        if not self._driver.storage or not self._driver.is_running:
+            return False
+        core = self._driver.core
+        return item not in core.new_epochs if isinstance(item, NewEpoch) else item.position not in core.unconfirmed
+
+    def _require_next(self, delivery: Delivery | NewEpoch | None) -> None:
         self._driver.require_running()
-        core, is_durable = self._driver.core, self._driver.storage is not None
-        if isinstance(delivery, Delivery):
-            if is_durable and delivery.position not in core.unconfirmed:
-                raise SetupError(f"delivery {delivery.position} is confirmed already, so it would be handled twice")
-        elif isinstance(delivery, NewEpoch):
-            if is_durable and delivery not in core.new_epochs:
-                raise SetupError(f"the beginning of epoch {delivery.epoch} is confirmed already")
-        elif delivery is not None:
-            raise SetupError(f"a transaction takes a delivery or nothing, not {type(delivery).__name__}")
+        if delivery and self._is_confirmed(delivery):
+            raise SetupError(f"{_describe(delivery)} is confirmed already, so it would be handled twice")
+        if delivery and self.failed:
+            self.require_handled(before=delivery)
 
     def _commit(self, transaction: Transaction, delivery: Delivery | NewEpoch | None) -> None:
         driver = self._driver
-        self._require_unconfirmed(delivery)
+        self._require_next(delivery)
         if driver.storage:
             driver.storage.require_intact()
             if delivery:
                 driver.core.confirm(delivery)
-            if isinstance(delivery, Delivery):
-                driver.failed_positions.discard(delivery.position)
+        if delivery:
+            self.failed.pop(delivery, None)
         for message in transaction._messages:
             driver.core.enqueue(message, reply_to=delivery if isinstance(delivery, Delivery) else None)
             self._routes.add(Route(message.to, delivery is not None))
         driver.flush(ends_transaction=True)
         driver.require_running()
+
+
+def _cancel_again(task: asyncio.Task[Any] | None) -> None:
+    if task and task.cancelling():  # `asyncio.timeout` withdraws its request when its block ends
+        task.uncancel()
+        task.cancel()

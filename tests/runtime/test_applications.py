@@ -83,22 +83,6 @@ def test_nothing_is_committed_to_a_file_that_was_moved_away(tmp_path, is_replace
             store.commit({"key": b"value"})
 
 
-@pytest.mark.parametrize("is_retried", [False, True])
-@in_event_loop
-async def test_going_past_a_failed_delivery_gives_a_warning(ports, tmp_path, caplog, is_retried):
-    async with ports.node(1) as one, ports.node(2, path=tmp_path / "2.db") as two:
-        await one.send(b"a")
-        await one.send(b"b")
-        first, second = await two.receive(), await two.receive()
-        with pytest.raises(sqlite3.Error):
-            async with two.transaction(first) as transaction:
-                transaction.execute("nonsense")
-        for delivery in [first, second] if is_retried else [second]:
-            async with two.transaction(delivery):
-                pass
-    assert caplog.text.count("delivery 1 is now confirmed although its transaction failed") == (not is_retried)
-
-
 @pytest.mark.parametrize("members", [{}, {"version": 1}])
 @in_event_loop
 async def test_a_model_without_source_or_version_gives_a_warning(ports, tmp_path, caplog, members):

@@ -224,6 +224,7 @@ class TestFiles:
             await one.send(b"")
             assert ((tmp_path / "1.ndjson").stat().st_ino in synced) == fsync
             assert one._driver.storage._database.execute("PRAGMA fullfsync").fetchone() == (fsync,)
+            assert one._driver.storage._database.execute("PRAGMA checkpoint_fullfsync").fetchone() == (1,)
 
     def test_a_backup_removes_the_remains_of_killed_ones_and_nothing_else(self, tmp_path, monkeypatch):
         def leave_remains(store, name):

@@ -107,6 +107,7 @@ def test_a_kill_before_any_statement_of_a_migration_commit_or_checkpoint_loses_n
         for count, entry in enumerate(ENTRIES):
             expected = old | RECORDS, ENTRIES[:count]
             store.append(entry)
+        expected = old | RECORDS, ENTRIES
     assert len(kills) >= 10
     for (main, log), expected in kills.items():
         assert read(write_copy(path, main, log)) == expected
@@ -201,15 +202,25 @@ def test_a_flipped_byte_is_refused_or_harmless(store, path):
 
 
 @pytest.mark.slow
-def test_damage_in_the_wal_is_refused_but_a_torn_last_write_is_not(store, path):
-    main, log = snapshot(path)
+def test_damage_in_the_wal_is_refused_or_doubted_but_a_torn_last_write_is_not(path):
+    with closing(Storage(path, True)) as store:
+        store.commit(RECORDS)
+        for entry in ENTRIES:
+            store.append(entry)
+        main, log = snapshot(path)
+    first_commit = 56 + tables.PAGE_BYTES  # it hides the mark of the main file
     for offset in (*range(56), *range(56, len(log) - 2 * tables.PAGE_BYTES, 997)):
         copy = write_copy(path, main, flip(log, offset))
         for _ in range(2):
-            with pytest.raises(StorageError, match=r"copy\.db-wal"):
-                read(copy)
+            if offset < first_commit:
+                with pytest.raises(StorageError, match=r"copy\.db-wal"):
+                    read(copy)
+            else:
+                with closing(Storage(copy, True)) as store:
+                    assert store.may_lack_commits
     for torn in (log[:-100], flip(log, len(log) - 100)):
-        assert read(write_copy(path, main, torn)) == (RECORDS, ENTRIES[:-1])
+        with closing(Storage(write_copy(path, main, torn), True)) as store:
+            assert (store.read(), store.read_appended(), store.may_lack_commits) == (RECORDS, ENTRIES[:-1], False)
 
 
 def test_the_wal_of_a_deleted_store_does_not_enter_a_new_one(store, path):
