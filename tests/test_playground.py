@@ -364,6 +364,78 @@ def test_check_mend_prove_and_stop(browser, page):
     assert text(browser, "#status") == "Changed since this report"
 
 
+@contextmanager
+def second_tab(browser):
+    """Open the page in a second tab too, and provide the handles of both."""
+    first, address = browser.current_window_handle, browser.current_url
+    browser.switch_to.new_window("tab")
+    second = browser.current_window_handle
+    try:
+        browser.get(address)
+        wait_for(browser, lambda: find(browser, ".cm-content"))
+        yield first, second
+    finally:
+        browser.switch_to.window(second)
+        browser.close()
+        browser.switch_to.window(first)
+
+
+def type_at_top(browser, typed):
+    from selenium.webdriver import Keys
+
+    find(browser, ".cm-content")[0].send_keys(Keys.CONTROL, Keys.HOME, Keys.NULL, typed)
+
+
+def read_first_line(browser):
+    return wait_for(browser, lambda: find(browser, ".cm-line"))[0].text
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("example", ["thrifty", "history"], ids=["example", "exercise"])
+def test_two_tabs_with_the_same_example_lose_no_edit(browser, page, example):
+    from selenium.webdriver import Keys
+
+    browser.get(f"{page[0]}/#example={example}")
+    browser.refresh()
+    original = read_first_line(browser)
+    with second_tab(browser) as (first, second):
+        for tab, typed in ((first, "#a "), (second, "#b "), (first, "#c ")):
+            browser.switch_to.window(tab)
+            type_at_top(browser, typed)
+        browser.switch_to.window(second)
+        write_arguments(browser, "--sends 1")
+        browser.switch_to.window(first)
+        browser.refresh()
+        assert read_first_line(browser) == f"#c #b #a {original}"
+        assert find(browser, "#arguments")[0].get_property("value") == "--sends 1"
+
+        browser.switch_to.window(second)
+        click_button(browser, "Reset")
+        browser.switch_to.window(first)
+        assert read_first_line(browser) == original
+        find(browser, ".cm-content")[0].send_keys(Keys.CONTROL, "z")
+        assert read_first_line(browser) == f"#c #b #a {original}"
+
+
+@pytest.mark.external
+def test_a_tab_gets_no_edit_of_another_example_and_catches_up_after_the_back_button(browser, page):
+    original = read_first_line(browser)
+    with second_tab(browser) as (first, second):
+        browser.switch_to.window(first)
+        browser.get(f"{page[0]}/licences.txt")
+        browser.switch_to.window(second)
+        type_at_top(browser, "#a ")
+        browser.get(f"{page[0]}/#example=history")
+        wait_for(browser, lambda: "Exercise 2" in text(browser, "#about"))
+        browser.switch_to.window(first)
+        browser.back()
+        assert read_first_line(browser) == f"#a {original}"
+        browser.switch_to.window(second)
+        type_at_top(browser, "#b ")
+        browser.switch_to.window(first)
+        assert read_first_line(browser) == f"#a {original}"
+
+
 @pytest.mark.external
 def test_stop_keeps_a_violation_that_was_found(browser, page):
     write_arguments(browser, "rst --sends 6 --lose 1 --property CausalOrder --property Delivery")

@@ -16,6 +16,15 @@ const COLOURS = HighlightStyle.define([
   { tag: [tags.function(tags.definition(tags.variableName)), tags.definition(tags.className)], color: "var(--accent)", fontWeight: "600" },
 ]);
 
+// The one replacement that turns a text into another. It leaves out their common start and end, so the cursor stays.
+function findChange(before, after) {
+  const shorter = Math.min(before.length, after.length);
+  let [from, suffix] = [0, 0];
+  while (from < shorter && before[from] === after[from]) from++;
+  while (from + suffix < shorter && before.at(-1 - suffix) === after.at(-1 - suffix)) suffix++;
+  return { from, to: before.length - suffix, insert: after.slice(from, after.length - suffix) };
+}
+
 export class Editor {
   #documents = new Map();
   #shown;
@@ -50,7 +59,7 @@ export class Editor {
   // Replace the texts of the open files, in a way that can be undone.
   overwrite(files) {
     for (const [name, state] of this.#documents) {
-      this.#documents.set(name, state.update({ changes: { from: 0, to: state.doc.length, insert: files[name] } }).state);
+      this.#documents.set(name, state.update({ changes: findChange(state.doc.toString(), files[name]) }).state);
     }
     this.show(this.#shown);
   }

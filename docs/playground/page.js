@@ -4,7 +4,7 @@
 import { html, replace } from "../../checker/output/viewer/app/dom.js";
 import { openViewer, showDiagram } from "./counterexample.js";
 import { Editor } from "./editor.js";
-import { decode, encode, load, save } from "./projects.js";
+import { decode, encode, load, save, watch } from "./projects.js";
 import { Runner } from "./runner.js";
 
 const LOCATION = /(\b\w+\.py(?::|, line )\d+)/;
@@ -16,6 +16,7 @@ const element = (id) => document.getElementById(id);
 const editor = new Editor(element("editor"), element("tabs"), onEdit);
 const runner = new Runner(showProgress, showAnswer);
 let example;
+let stored; // the example's project as this tab has last read or written it
 let isRunning = false;
 let hasRunLink = false;
 
@@ -102,8 +103,28 @@ function linkToLine(place) {
 
 function onEdit() {
   const project = readProject();
-  if (!save(example.id, isSame(project, example) ? null : project)) replace(element("status"), "This browser does not keep your edits. Share gives you a link to them.");
-  else if (!isRunning && element("report").hasChildNodes()) replace(element("status"), html("span", { class: "muted" }, "Changed since this report"));
+  markOutdated();
+  if (save(example.id, isSame(project, example) ? null : project)) stored = project;
+  else replace(element("status"), "This browser does not keep your edits. Share gives you a link to them.");
+}
+
+// All tabs with this example show one text. Otherwise, an edit here would be saved over those of the others.
+function takeEditsOfOtherTab() {
+  const project = example && (load(example.id) ?? example);
+  if (!project || isSame(project, stored)) return;
+  stored = project;
+  showProject(project);
+  markOutdated();
+}
+
+function showProject(project) {
+  if (Object.keys(editor.files).join() === Object.keys(project.files).join()) editor.overwrite(project.files);
+  else editor.open(project.files);
+  element("arguments").value = project.arguments;
+}
+
+function markOutdated() {
+  if (!isRunning && element("report").hasChildNodes()) replace(element("status"), html("span", { class: "muted" }, "Changed since this report"));
   element("answer").classList.add("outdated");
   element("sharing").hidden = true;
 }
@@ -128,9 +149,9 @@ function openExample(chosen) {
   if (hasRunLink) runner.start(); // its code may have changed precede itself
   hasRunLink = false;
   example = chosen;
-  const project = load(example.id) ?? example;
-  editor.open(project.files);
-  element("arguments").value = project.arguments;
+  stored = load(example.id) ?? example;
+  editor.open(stored.files);
+  element("arguments").value = stored.arguments;
   element("sharing").hidden = true;
   const listed = [...new Set([...EXAMPLES, example])];
   const options = (group) => listed.filter((item) => item.group === group).map((item) => html("option", { value: item.id, selected: item === example }, item.title));
@@ -168,9 +189,7 @@ async function share() {
 }
 
 function reset() {
-  if (Object.keys(editor.files).join() === Object.keys(example.files).join()) editor.overwrite(example.files);
-  else editor.open(example.files);
-  element("arguments").value = example.arguments;
+  showProject(example);
   onEdit();
 }
 
@@ -185,6 +204,7 @@ onkeydown = ({ key, ctrlKey, metaKey, target }) => {
   if (key === "Enter" && (ctrlKey || metaKey || target === element("arguments"))) run("check");
 };
 onhashchange = openAddress;
+watch(takeEditsOfOtherTab);
 setRunning(false);
 showProgress(null);
 openAddress().then(() => {

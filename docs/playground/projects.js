@@ -33,6 +33,12 @@ export function load(id) {
   }
 }
 
+// Calls `onChange` whenever another tab may have stored a project. A page that the Back button restores has missed that.
+export function watch(onChange) {
+  addEventListener("storage", ({ key }) => key?.startsWith(PREFIX) && onChange());
+  addEventListener("pageshow", ({ persisted }) => persisted && onChange());
+}
+
 export async function encode(project) {
   const json = new Blob([JSON.stringify(project)]);
   if (json.size > MAX_BYTES) throw new Error(`A link holds at most ${MAX_BYTES / 1000} kB.`);
