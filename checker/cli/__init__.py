@@ -24,11 +24,12 @@ from precede.checker.core.loading.model_frames import limit_model_calls
 from precede.checker.support.dependencies import explain_missing_package
 from precede.checker.support.errors import USAGE, EnvironmentProblem, ModelError, PrecedeError, Stop, UnknownReading
 from precede.checker.support.hooks import before_first_file, java_installers, notice_handlers
+from precede.checker.support.outputs import OutputRefused
 from precede.checker.support.progress import wrap_for_terminal
 from precede.checker.support.signals import raise_on_termination
 from precede.checker.support.version import VERSION
 from .commands.check import check
-from .common.earlier_outputs import prepare_outputs, print_kept_files
+from .common.earlier_outputs import prepare_outputs, print_kept_files, restore_result
 from .common.install_offers import offer_java
 from .help.pages import GroupedCommands, improve_help
 from .supervisor import after_crash, fork_supervised, report_exit_code
@@ -142,6 +143,9 @@ def _run_command(arguments: Sequence[str] | None) -> int:
         return _fail(f"{_suggest_synonym(error).format_message()} {hint}", USAGE)
     except click.ClickException as error:
         return _fail(error.format_message(), USAGE)
+    except OutputRefused as error:
+        restore_result()
+        return _fail(str(error), error.exit_code)
     except UnknownReading as error:
         return _fail(_suggest_claims_command(error) or str(error), error.exit_code)
     except PrecedeError as error:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from precede.checker.support.output_kinds import PLOT, PLOTTED_VALUES
+from precede.checker.support.output_kinds import PLOTTED_VALUES, UNMARKED_PLOT
 from precede.checker.support.outputs import has_signature
 from .storage import StoragePath, remove
 
@@ -20,7 +20,6 @@ GENERATED_FILES = {
     "figures": r"(figure-[23](-.*)?|prs-forms|ks-.*-of-rst|(gk|sa)-.*-delay-.*)\.(svg|png|csv)",
 }
 """The folders in which users may save files too, each with a pattern that matches ours."""
-FIGURE_KINDS = {"svg": PLOT, "png": PLOT, "csv": PLOTTED_VALUES}
 
 
 def replace_result(folder: StoragePath, names: Sequence[str], description: str | None = None) -> None:
@@ -48,14 +47,16 @@ def replace_result(folder: StoragePath, names: Sequence[str], description: str |
 
 
 def _is_users_figure(file: StoragePath) -> bool:
-    kind = FIGURE_KINDS.get(file.name.rpartition(".")[2]) if file.parent.name == "figures" else None
-    return kind is not None and isinstance(file, Path) and not has_signature(file, kind)
+    if not isinstance(file, Path) or file.parent.name != "figures" or file.stat().st_size == 0:
+        return False
+    has_table = has_signature(file.with_suffix(".csv"), PLOTTED_VALUES)
+    return not (has_table and (file.suffix == ".csv" or has_signature(file, UNMARKED_PLOT)))
 
 
 def _remove_generated(folder: StoragePath, pattern: str) -> None:
     files: list[StoragePath] = [*folder.glob("*")]
-    for file in files:
-        if re.fullmatch(pattern, file.name) and not _is_users_figure(file):
-            remove(file)
+    ours = [file for file in files if re.fullmatch(pattern, file.name) and not _is_users_figure(file)]
+    for file in ours:
+        remove(file)
     if not any(folder.glob("*")):
         remove(folder)

@@ -30,7 +30,7 @@ EXPLORATION = Kind("an exploration", _document(b"exploration"))
 STUDY = Kind("a study", _document(b"study"))
 AUDIT = Kind("an audit", rb'\{\s*"logs":')
 STEPS = Kind("a record of steps", _document(b"steps"))
-RUN_LOG = Kind("a log of `precede run`", rb'\{"process": "\d+", "kind": [^\n]*, "topic": "(question|answer)"\}\n')
+RUN_LOG = Kind("a log of a run", rb'\{"process": "\d+", "kind": [^\n]*, "topic": "(question|answer)"\}\n')
 ITF = Kind("an ITF file", rb'\{\n "#meta": \{\n  ("format": "ITF",\n  "source": "precede|"source": ")')
 PAGE = Kind(
     "a page",
@@ -42,7 +42,9 @@ DRAWING = Kind(
     rb'<svg xmlns="http://www.w3.org/2000/svg" role="img" viewBox="[^"]*" width="[^"]*" height="[^"]*" font-family='
     rb"|\x89PNG.*tEXtSoftware\0precede|%PDF.*/Creator \(precede\)",
 )
-PLOT = Kind("a plot", rb"<\?xml[^\n]*\n<!DOCTYPE svg .*Matplotlib|\x89PNG.*tEXtSoftware\0Matplotlib")
+PLOT = Kind("a plot", rb"<\?xml.*<dc:title>precede</dc:title>|\x89PNG.*tEXtSoftware\0precede")
+UNMARKED_PLOT = Kind("a plot", PLOT.signature + rb"|<\?xml[^\n]*\n<!DOCTYPE svg .*Matplotlib|\x89PNG.*Matplotlib")
+"""Up to 0.15, a plot looks like any other of Matplotlib."""
 PLOTTED_VALUES = Kind("a table", rb"(panel,line,x|delay,processes,model,figure),mean,low,high,seeds")
 FINDINGS = Kind("a page of findings", rb"# Findings\n\n\d+ claims of the papers|<!-- Written by `precede claims")
 CONDITION = Kind("a verification condition", rb"; A verification condition of precede")

@@ -35,6 +35,10 @@ _OF_THE_RELEASE = re.compile(
 """What differs between two releases' exports of one run: the version, and the imports of a script."""
 
 
+class OutputRefused(UsageError):
+    """An output would replace an input, or a file of the user's."""
+
+
 class Output(NamedTuple):
     """A file to write, with the option that asks for it. `content` is None as long as it is not known."""
 
@@ -60,7 +64,7 @@ def require_outputs(outputs: Iterable[Output], inputs: Iterable[str | Path] = ()
         if os.path.isdir(path):
             raise UsageError(f"{flag} {path}: this is a folder; name a file")
         if os.path.exists(path) and _identify(path) in read:
-            raise UsageError(f"{flag} would overwrite the input {path}; choose another name")
+            raise OutputRefused(f"{flag} would overwrite the input {path}; choose another name")
         _require_replaceable(output)
         if (other := flags.setdefault(os.path.realpath(path), flag)) != flag:
             raise UsageError(f"{other} and {flag} name the same file, {path}")
@@ -126,8 +130,8 @@ def _require_replaceable(output: Output) -> None:
     except OSError as error:
         raise EnvironmentProblem(f"{flag} {path}: cannot be read: {error.strerror}") from None
     if not is_free:
-        reason = "was edited, or not written by precede" if kind.is_editable else f"is not {kind.noun} of precede"
-        raise UsageError(f"{flag} would overwrite {path}, which {reason}; choose another name, or move that file")
+        reason = "is not known as an unedited output" if kind.is_editable else f"is not {kind.noun} of precede"
+        raise OutputRefused(f"{flag} would overwrite {path}, which {reason}; choose another name, or move that file")
 
 
 def _is_own(output: Output) -> bool:

@@ -20,7 +20,7 @@ from precede.checker.cli.commands.trace_pages import write_site
 from precede.checker.prover.smtlib import Query, write_queries
 from precede.checker.support import output_kinds as kinds
 from precede.checker.support.errors import UsageError
-from precede.checker.support.outputs import Output, require_outputs, write_output
+from precede.checker.support.outputs import Output, require_outputs
 from tests.common.support.platforms import needs_posix
 from tests.common.support.released import RELEASED, copy_samples
 
@@ -182,6 +182,7 @@ def test_every_output_keyword_refuses_a_foreign_file(name, keyword, inner):
     [
         ("check --json clocks.py rst --sends 2", "clocks.py"),
         ("audit --json log.ndjson Chat.tla", "log.ndjson"),
+        ("check clocks.py --json r.json --trace clocks.py", "clocks.py"),
         ("audit --html log.ndjson Chat.tla", "log.ndjson"),
         ("audit log.ndjson empty.log --json empty.log", "empty.log"),
         ("tlc Chat.tla --trace Order.cfg", "Order.cfg"),
@@ -198,6 +199,8 @@ def test_slips_and_outputs_that_the_user_has_not_named(line, name, capsys):
         Path(file).write_text("mine\n")
     Path("figure.png").write_bytes(b"\x89PNG tEXtSoftware\0Matplotlib")
     Path("empty.log").touch()
+    Path("runs").mkdir()
+    shutil.copy(SAMPLES / "ks-result.json", "r.json")
     assert_refused(line.split(), name, capsys)
 
 
@@ -253,7 +256,7 @@ def test_a_course_is_written_again_until_an_exercise_is_edited():
     for version in ("first", "second"):
         write_site(Path("course"), [("a.py", version), ("b.py", version)])
     Path("course/b.py").write_text("my answer")
-    with pytest.raises(UsageError, match=r"b\.py, which was edited"):
+    with pytest.raises(UsageError, match=r"b\.py, which is not known as an unedited"):
         write_site(Path("course"), [("a.py", "third"), ("b.py", "third")])
     assert [Path("course", name).read_text() for name in ("a.py", "b.py")] == ["second", "my answer"]
 
@@ -288,12 +291,22 @@ def test_the_outputs_of_every_release_may_be_replaced(release, tmp_path):
                 require_outputs([Output("-o", file, other)])
 
 
+@pytest.mark.slow
+def test_a_comparison_replaces_its_figure_and_that_of_an_earlier_release_but_not_the_users(capsys):
+    shutil.unpack_archive(SAMPLES / "folders.zip")
+    line = ["study", "compare", "rst", "--processes", "3", "--seeds", "1", "--measured", "5"]
+    Path("comparison/figure.png").write_bytes(unmarked := b"\x89PNG tEXtSoftware\0Matplotlib")
+    assert run(line) == run(line) != 2
+    Path("comparison/figure.png").write_bytes(unmarked)
+    assert_refused(line, "figure.png", capsys)
+
+
 @needs_posix
 def test_a_link_stays_and_so_do_the_permissions():
     Path("private").touch(0o600)
     Path("link").symlink_to("private")
-    write_output("link", "text", kinds.SOURCE)
-    assert Path("link").is_symlink() and Path("private").read_text() == "text"
+    assert run(["list", "rst", "--json", "link"]) == run(["list", "jang", "--json", "link"]) == 0
+    assert Path("link").is_symlink() and '"jang"' in Path("private").read_text()
     assert Path("private").stat().st_mode & 0o777 == 0o600
 
 

@@ -19,6 +19,8 @@ from precede.checker.support.outputs import STDOUT, has_signature
 KEPT_OUTPUTS = ("--trace", "--html", "--csv", "--parquet", "--trace-dir", "--traces", "--witnesses")
 PROTECTED_FOLDERS = (Path("/dev"), Path("/proc"), Path(__file__).parents[2])
 """/dev/stdout may lead to a file with results, and precede's own table of assumptions is a result."""
+_deleted: dict[Path, tuple[bytes, os.stat_result]] = {}
+"""The content and the status of the result that this command has deleted."""
 
 
 def prepare_outputs(words: Sequence[str]) -> EarlierFiles:
@@ -26,13 +28,31 @@ def prepare_outputs(words: Sequence[str]) -> EarlierFiles:
 
     The result goes before the job starts, since a process that is killed could not delete it afterwards.
     """
+    _deleted.clear()
     if "--help" in words:
         return EarlierFiles()
     target, others = _take_option(words, "--json")
     if target is not None and _is_earlier_result(target) and not _is_named(target, others):
         with suppress(OSError):  # `require_command_outputs` reports a file that cannot be replaced
-            target.unlink()
+            file = target.resolve()  # a link stays
+            _deleted[file] = file.read_bytes(), file.stat()
+            file.unlink()
     return EarlierFiles(*(_take_option(words, flag)[0] for flag in KEPT_OUTPUTS))
+
+
+def restore_result() -> None:
+    """Put the deleted result back, for a command that is refused because it would lose a file."""
+    restore_permissions()
+    for file, (content, status) in _deleted.items():
+        file.write_bytes(content)
+        os.utime(file, ns=(status.st_atime_ns, status.st_mtime_ns))
+
+
+def restore_permissions() -> None:
+    """Create an empty file with the permissions of the deleted result, which the new result then takes over."""
+    for file, (_, status) in _deleted.items():
+        file.touch(0o600)
+        file.chmod(status.st_mode)
 
 
 def print_kept_files(earlier: EarlierFiles) -> None:

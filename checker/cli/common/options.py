@@ -20,6 +20,7 @@ from precede.checker.support.output_kinds import RESULT, Kind
 from precede.checker.support.outputs import STDOUT, Output, write_output
 from . import completion
 from .declared_options import apply_options, declared_option, declared_options, option_in
+from .earlier_outputs import restore_permissions
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -113,6 +114,7 @@ def require_output_option(output: str | Path | None, kind: Kind) -> None:
 def write_json(json_target: str | None, value: Any) -> None:
     """Write `value` to the output target of --json, if that option was given."""
     if json_target is not None:
+        restore_permissions()
         write_or_print(json_target, json.dumps(value, indent=2) + "\n", RESULT, "--json")
 
 

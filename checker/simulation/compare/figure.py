@@ -12,6 +12,7 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import LogLocator, NullLocator
 
+from ..study.plot_files import PNG_METADATA, SVG_METADATA
 from ..study.plotting import style_of
 from .summary import Point, choose_measure
 
@@ -58,8 +59,8 @@ def render_figure(points: Sequence[Point], caption: Sequence[str]) -> dict[str, 
         canvas.legend(lines, labels, loc="outside upper center", ncols=3, frameon=False)
         canvas.supxlabel("\n".join(caption), fontsize=8)
         svg, png = io.BytesIO(), io.BytesIO()
-        canvas.savefig(svg, format="svg", metadata={"Date": None})
-        canvas.savefig(png, format="png", dpi=120)
+        canvas.savefig(svg, format="svg", metadata=SVG_METADATA)
+        canvas.savefig(png, format="png", dpi=120, metadata=PNG_METADATA)
     return {"svg": svg.getvalue(), "png": png.getvalue()}
 
 

@@ -24,6 +24,7 @@ from precede.checker.support.formats import STUDY_COMPARISON
 from precede.checker.support.outputs import require_folder, write_output
 from precede.checker.support.verdicts import worst_exit_code
 from ..local_runs import describe_changes, list_simulation_limits, require_effective
+from ..study.plot_files import choose_plot_kind
 from ..study.plotting import SENDER_BYTES_NOTE
 from ..study.statistics import Row
 from ..workload import Workload
@@ -39,7 +40,7 @@ MAX_MODELS = 8
 
 def prepare_folder(folder: Path) -> None:
     """Create the folder, and check before the runs that its files may be written. Raises as `require_folder` does."""
-    figure = kinds.PLOT if (folder / "runs").is_dir() else kinds.NEW_FILE  # users make plots with Matplotlib too
+    figure = choose_plot_kind(folder / "table.csv", folder / RUNS_FILE)
     files = {"figure.svg": figure, "figure.png": figure, "table.csv": kinds.PLOTTED_VALUES, RUNS_FILE: kinds.RESULT}
     require_folder(folder, "--out", files)
     require_folder(folder / "runs", "--out", {})
@@ -109,7 +110,7 @@ class LoadComparison(JobResult):
         if self.missing and any((folder / name).exists() for name in FILES):
             return []
         for ending, content in render_figure(self.points, self.caption).items():
-            write_output(folder / f"figure.{ending}", content, kinds.PLOT, "--out")
+            write_output(folder / f"figure.{ending}", content, kinds.UNMARKED_PLOT, "--out")
         write_output(folder / "table.csv", summary.format_csv(self.points), kinds.PLOTTED_VALUES, "--out")
         write_output(folder / RUNS_FILE, json.dumps(self.as_json(), indent=1) + "\n", kinds.RESULT, "--out")
         return [folder / name for name in FILES]

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from precede.checker.spark.storage import StoragePath, atomic_write, write_text
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import escape_csv_formula
+from .plot_files import PNG_METADATA, SVG_METADATA
 from .statistics import Estimate, ResultRows
 
 if TYPE_CHECKING:
@@ -93,8 +94,8 @@ def write_plot(plot: Plot, rows: ResultRows, missing: int, out: StoragePath) -> 
             out.mkdir(parents=True, exist_ok=True)
             svg_path, png_path, csv_path = (out / f"{plot.name}.{ending}" for ending in ("svg", "png", "csv"))
             with atomic_write(svg_path) as svg, atomic_write(png_path) as png:
-                canvas.savefig(svg, format="svg", metadata={"Date": None})
-                canvas.savefig(png, format="png", dpi=120)
+                canvas.savefig(svg, format="svg", metadata=SVG_METADATA)
+                canvas.savefig(png, format="png", dpi=120, metadata=PNG_METADATA)
         except OSError as error:
             raise EnvironmentProblem(f"{out}: cannot be written: {error.strerror}") from None
         finally:
