@@ -74,7 +74,7 @@ def _add_results(report: Any, raised: pytest.ExceptionInfo[BaseException]) -> No
     names = set(re.findall(r"\w+", str(entry.statement))) if entry.frame.code.fullsource else set()
     # pytest keeps the values of an assertion's subexpressions in variables called @py_assert0, @py_assert1, ...
     values = [value for name, value in entry.locals.items() if name in names or name.startswith("@py_assert")]
-    message = " ".join(str(raised.value).split())
+    message = " ".join(raised.exconly().split())  # unlike `str`, this survives an exception without a text
     for text in dict.fromkeys(str(value) for value in values if isinstance(value, types)):
         if " ".join(text.split()) not in message:
             report.longrepr.addsection("precede", text)

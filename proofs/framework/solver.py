@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 import time
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
@@ -23,6 +22,8 @@ class DeadlineExceeded(Undecided):
 
 TIMER_SLACK = 0.001 + time.get_clock_info("monotonic").resolution
 """The seconds by which Z3 may seem to give up before a deadline. The clock of Windows ticks only every 16 ms."""
+MAX_TIMEOUT = 2**32 - 1
+"""In milliseconds. Z3 keeps only 32 bits of its timeout, and takes this value as no limit."""
 
 
 def has_model(
@@ -34,12 +35,11 @@ def has_model(
     Ctrl-C raises KeyboardInterrupt; Z3 alone would only cancel the query and return `unknown`.
     """
     callbacks = cancellation.installed[-1]  # the latest
-    if threading.current_thread() is threading.main_thread():
-        solver.set("ctrl_c", False)
+    solver.set("ctrl_c", False)  # in any thread, Z3 would take the signal away from the program
     while True:
         callbacks.deliver_interrupts()
         if deadline is not None:
-            milliseconds_left = int(1000 * (deadline - time.monotonic()))
+            milliseconds_left = int(min(1000 * (deadline - time.monotonic()), MAX_TIMEOUT))
             if milliseconds_left <= 0:
                 raise DeadlineExceeded("timeout")
             solver.set("timeout", milliseconds_left)

@@ -116,10 +116,13 @@ def test_pytest_shows_the_diagram_of_a_failed_assertion(tmp_path):
         "def test_named():\n    result = run()\n    assert result.holds\n"
         "def test_inline():\n    assert run().holds\n"
         "def test_with_message():\n    result = run()\n    assert result.holds, result\n"
+        "class Mute(AssertionError):\n    def __str__(self):\n        raise ValueError\n"
+        "def test_without_text():\n    run()\n    raise Mute\n"
     )
     command = [sys.executable, "-m", "pytest", "-p", "no:precede", "-p", "precede.pytest_plugin", "-rN"]
     output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False).stdout
     assert output.count("- precede -") == 2 and output.count("too early: before 1.1\n") == 3, output
+    assert "4 failed" in output and "INTERNALERROR" not in output
 
 
 def visible_commands(command: click.Command = cli, name: str = "") -> Iterator[str]:

@@ -12,6 +12,7 @@ import re
 import signal
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import z3
@@ -70,6 +71,28 @@ def test_a_timeout_raises_an_error(busy):
     busy.set("timeout", 100)
     with pytest.raises(Undecided):
         has_model(busy)
+
+
+@pytest.mark.slow
+def test_a_distant_deadline_does_not_wrap_around(busy):
+    threading.Timer(0.2, busy.ctx.interrupt).start()
+    started = time.monotonic()
+    with pytest.raises(Undecided):
+        has_model(busy, started + (2**32 + 20) / 1000)
+    assert time.monotonic() >= started + 0.2  # only the interruption has ended it
+
+
+@needs_posix
+@pytest.mark.slow
+def test_ctrl_c_reaches_the_main_thread_while_another_runs_the_solver(press_ctrl_c):
+    solver = z3.Solver()
+    solver.add(*pigeonhole())
+    with ThreadPoolExecutor(1) as pool:
+        query = pool.submit(has_model, solver, time.monotonic() + 1)
+        with pytest.raises(KeyboardInterrupt):
+            press_ctrl_c()
+            time.sleep(2)
+    assert type(query.exception()) is DeadlineExceeded
 
 
 def test_exceeding_the_memory_limit_raises_an_error():
