@@ -81,7 +81,7 @@ class Catalog(Mapping[str, type[Model]]):
 
     def __getitem__(self, name: str) -> type[Model]:
         module, _, cls = CLASSES[name].partition(".")
-        model: type[Model] = getattr(import_module(f".{module}", __package__), cls)
+        model: type[Model] = getattr(import_module(f".{module}", __spec__.parent), cls)
         return model
 
     def __contains__(self, name: object) -> bool:

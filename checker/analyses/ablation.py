@@ -14,6 +14,7 @@ import sys
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, fields, replace
 from functools import cached_property
+from importlib.util import decode_source
 from pathlib import Path
 from types import CodeType
 from typing import Any
@@ -126,8 +127,9 @@ class Ablation:
         cls = type(self.model)
         self._module = find_home(cls) or sys.modules[cls.__module__]
         self.file = self._module.__file__ or ""
+        self._package = self._module.__spec__.parent if self._module.__spec__ else None
         try:
-            self._source = Path(self.file).read_text(encoding="utf-8-sig")
+            self._source = decode_source(Path(self.file).read_bytes())
         except OSError as error:
             raise UsageError(f"cannot read the source of {cls.__name__}: {error.strerror}") from None
         self.steps = find_labelled_steps(self._source, self.file, find_label_owners(self.model))
@@ -253,18 +255,18 @@ class Ablation:
         if not belongs_to_user(self._module) or (scope and self._module in scope.own):
             return []
         code = compile(self._source, self.file, "exec", dont_inherit=True)
-        name, package = f"{self._module.__name__}__fresh", self._module.__package__
+        name = f"{self._module.__name__}__fresh"
         with enter_scope(scope):
-            fresh = execute_module(code, ModuleLabels(), name, self.file, package)
+            fresh = execute_module(code, ModuleLabels(), name, self.file, self._package)
             del sys.modules[fresh.__name__]
         return list_settings(self._module, fresh)
 
     def _load_ablated(self, code: CodeType) -> ModelCalls:
         """Rebuild the model from the changed module `code`, and return its call interface."""
-        name, package = f"{self._module.__name__}__ablated", self._module.__package__
+        name = f"{self._module.__name__}__ablated"
         try:
             with enter_scope(self.calls.loaded.scope):
-                changed = execute_module(code, ModuleLabels(), name, self.file, package)
+                changed = execute_module(code, ModuleLabels(), name, self.file, self._package)
             copy_settings(self._module, self._settings, changed)
             cls = getattr(changed, type(self.model).__name__)
             model = cls(**{f.name: getattr(self.model, f.name) for f in fields(cls) if f.init})

@@ -289,7 +289,7 @@ def _run_spin_to_bug(model: str, bounds: Bounds) -> Timing:
 
 
 def _run_plain_checker(model: str, sends: int, folder: Path) -> Timing:
-    command = [sys.executable, "-m", f"{__package__}.plain_checker", model, str(sends)]
+    command = [sys.executable, "-m", f"{__spec__.parent}.plain_checker", model, str(sends)]
     return Timing.from_child(run_child(command, complete=False, cwd=folder))
 
 

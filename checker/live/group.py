@@ -88,7 +88,7 @@ def run_group(assignments: list[Assignment], time_limit: float | None, on_text: 
 
 
 def _start_member() -> ManagedProcess:
-    return ManagedProcess([sys.executable, "-P", "-m", f"{__package__}.member"], stdin=PIPE, stdout=PIPE, text=True)
+    return ManagedProcess([sys.executable, "-P", "-m", f"{__spec__.parent}.member"], stdin=PIPE, stdout=PIPE, text=True)
 
 
 def _write_line(child: ManagedProcess, value: Any) -> None:

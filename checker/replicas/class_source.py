@@ -12,6 +12,7 @@ import shutil
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache
+from importlib.util import decode_source
 from pathlib import Path
 from typing import NamedTuple
 
@@ -86,8 +87,8 @@ def _read_source(path: Path, name: str) -> ClassSource | None:
         is_code = path.suffix.lower() == ".py" or is_javascript(str(path))
         if not is_code or not path.is_file() or path.stat().st_size > MAX_SOURCE_BYTES:
             return None
-        text = path.read_text("utf-8-sig")
-    except (OSError, ValueError):
+        text = path.read_text("utf-8-sig") if is_javascript(str(path)) else decode_source(path.read_bytes())
+    except (OSError, SyntaxError, ValueError):
         return None
     launched = _LAUNCHED.search(text) if "os.execvp" in text else None
     text, runners = _RUNNER.subn("", launched[1] if launched else text)

@@ -85,7 +85,7 @@ def _replace_folder(folder: Path, lock: int, progress: ProgressLine) -> None:
 
 def _download(partial: Path, folder: Path, lock: int, progress: ProgressLine) -> None:
     # With -P, a file in the user's folder cannot take the place of a module.
-    command = [sys.executable, "-P", "-X", "utf8", "-m", f"{__package__}.java_download", str(partial), str(folder)]
+    command = [sys.executable, "-P", "-X", "utf8", "-m", f"{__spec__.parent}.java_download", str(partial), str(folder)]
     error_file = partial / "errors"
     # The child inherits the lock, since it may write for a moment longer if this process is killed.
     inherited = () if sys.platform == "win32" else (lock,)

@@ -116,7 +116,7 @@ def _module_variable(module: str) -> str:
 
 def read_asset(name: str) -> str:
     """Return the contents of a file in the viewer's `app` folder."""
-    return files(__package__).joinpath("app", name).read_text(encoding="utf-8")
+    return files("precede.checker.output.viewer").joinpath("app", name).read_text(encoding="utf-8")
 
 
 def csp_hash(text: str) -> str:

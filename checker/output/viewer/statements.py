@@ -11,6 +11,7 @@ import re
 from collections.abc import Callable, Mapping
 from functools import cache
 from importlib.resources import files
+from importlib.util import decode_source
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -33,7 +34,7 @@ def statement_texts(model: Model) -> dict[int, str]:
     """Return the first line of each labelled statement by line number, or {} if there is no source."""
     file = getattr(find_home(type(model)), "__file__", None)
     try:
-        source = Path(file).read_text(encoding="utf-8-sig") if file else ""
+        source = decode_source(Path(file).read_bytes()) if file else ""
     except OSError:
         return {}
     owners = {node.name for node in ast.parse(source).body if isinstance(node, ast.ClassDef)}

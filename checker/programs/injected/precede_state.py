@@ -236,7 +236,7 @@ class _Reader:
         self._read_all("globals", [number, *values, *(name for name in new if name not in variables)])
         for name in sorted(names.imports):
             # A relative import, or one of a submodule, gives another module than its name tells.
-            if name not in sys.modules or "." in name or variables.get("__package__"):
+            if name not in sys.modules or "." in name or getattr(variables.get("__spec__"), "parent", ""):
                 raise Opaque(f"may import {name or 'a module'} later")
             self._read(sys.modules[name])
 

@@ -390,7 +390,7 @@ def serve(replica_class):
         except BaseException as error:  # a panic of Rust is no Exception
             traceback.print_exc()
             frame, number = list(traceback.walk_tb(error.__traceback__))[-1]
-            package = (frame.f_globals.get("__package__") or "").replace(".", "/")
+            package = getattr(frame.f_globals.get("__spec__"), "parent", "").replace(".", "/")
             file = os.path.basename(frame.f_code.co_filename)
             where = f"{package}/{file}, line {number}" if package and file.endswith(".py") else f"{file}, line {number}"
             reply["error"] = f"{type(error).__name__}: {error} ({where})"
