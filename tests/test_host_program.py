@@ -1,11 +1,13 @@
 """precede does no harm to the program around it. The oracle is the same program without precede."""
 
+import ast
 import json
 import os
 import re
 import shutil
 import subprocess
 import sys
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -14,11 +16,13 @@ from tests.common.support.platforms import needs_posix
 
 CASES = Path(__file__).parent / "cases/host"
 IMPORTS = "import precede, precede.runtime, precede.models.ks; from precede import check, prove"
-PROGRAMS = {  # with the number of their answers: 122 in all
-    **{"01": 6, "02": 8, "03": 6, "04": 6, "05": 8, "06": 8, "07": 8, "08": 6, "09": 7, "10": 11},
-    **{"11": 4, "12": 3, "13": 7, "14": 3, "15": 6, "16": 6, "17": 8, "18": 3, "19": 4, "20": 4},
+PROGRAMS = {  # with the number of their right answers: 119 of 122
+    **{"01": 6, "02": 8, "03": 6, "04": 6, "05": 8, "06": 8, "07": 8, "08": 6, "09": 5, "10": 11},
+    **{"11": 4, "12": 2, "13": 7, "14": 3, "15": 6, "16": 6, "17": 8, "18": 3, "19": 4, "20": 4},
 }
-RARER_PROGRAMS = {"a1": 1, "a3": 3, "a4": 3, "a5": 2, "a6": 6, "a7": 3, "a8": 2}
+RARER_PROGRAMS = {"a1": 0, "a2": 0, "a3": 3, "a4": 3, "a5": 2, "a6": 6, "a7": 3, "a8": 0}
+REFUSALS = {"09": 2, "12": 1, "a1": 1, "a2": 1, "a8": 2}
+"""These programs change an input of a module that they have imported."""
 
 
 @pytest.fixture
@@ -133,4 +137,7 @@ def test_a_new_file_of_variables_counts(run):
 @pytest.mark.parametrize("name", PROGRAMS | RARER_PROGRAMS)
 def test_an_ordinary_program_gets_right_answers(name, writes_bytecode, run):
     script, count = ("programs.py", PROGRAMS[name]) if name in PROGRAMS else ("more_programs.py", RARER_PROGRAMS[name])
-    assert f"total {{'right': {count}}}" in run(".", script, sys.executable, name, writes_bytecode=writes_bytecode)
+    output = run(".", script, sys.executable, name, writes_bytecode=writes_bytecode)
+    total = Counter(ast.literal_eval(re.search(r"total (\{.*\})", output)[1]))
+    assert total == Counter(right=count, refused=REFUSALS.get(name, 0))
+    assert output.count("call importlib.reload(") == total["refused"]

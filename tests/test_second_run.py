@@ -205,7 +205,7 @@ class Session(RuleBasedStateMachine):
 
     @initialize(package=st.sampled_from(["", "bundle"]))
     def write(self, package):
-        self.package, self.imported, self.assignments, self.may_renew = package, {}, frozenset(), False
+        self.package, self.imported, self.assignments, self.was_edited = package, {}, frozenset(), False
         write_modules(self.folder, package, MODULES, self.edited)
 
     @precondition(lambda self: not self.package)
@@ -231,7 +231,7 @@ class Session(RuleBasedStateMachine):
     @rule(name=st.sampled_from(list(MODULES)), checks=st.booleans())
     def edit(self, name, checks):
         self.edited ^= {name}
-        self.may_renew = bool(self.imported)
+        self.was_edited = True
         write_modules(self.folder, self.package, [name], self.edited)
         if checks:
             self.check()
@@ -241,29 +241,34 @@ class Session(RuleBasedStateMachine):
     def reload(self):
         for name in MODULES:
             importlib.reload(self.imported[name])
-        self.assignments, self.may_renew = frozenset(), False
+        self.assignments, self.was_edited = frozenset(), False
         self.check()
 
     @rule()
     def check(self):
         self.compare(str(Path(self.package, "vectors.py:Mine")), str(Path(self.package, "wishes.py:typed")))
 
-    @precondition(lambda self: self.imported and not self.may_renew)
+    @precondition(lambda self: self.imported and not self.was_edited)
     @rule()
     def check_objects_with_files(self):
         self.compare(self.imported["vectors"].Mine, str(Path(self.package, "wishes.py:typed")))
         self.compare(str(Path(self.package, "vectors.py:Mine")), self.imported["wishes"].typed)
 
+    def follow_advice(self, check, variables):
+        """Return the result. Only an edit may lead to a refusal, and a reload drops the settings of its module."""
+        try:
+            return eval(check, variables)
+        except precede.PrecedeError as error:
+            assert self.was_edited
+            for name in re.findall(r"importlib\.reload\((.+?)\)", str(error)):
+                importlib.reload(sys.modules[name])
+                self.assignments -= {one for one in SETTINGS if one.startswith(name.rpartition(".")[2])}
+        return eval(check, variables)
+
     def compare(self, model, typed):
-        """Only after an edit may a job drop settings, and only those of the modules that its result names."""
         for number, check in enumerate(CHECKS):
-            result = eval(check, {"precede": precede, "model": model, "typed": typed})
-            renewed = " ".join(
-                note.partition(" anew")[0] for note in result.import_notes if note.startswith("importing")
-            )
-            assert self.may_renew or not renewed
-            kept = frozenset(one for one in self.assignments if one.partition(".")[0] not in renewed)
-            expected = answer_in_plain_python(self.package, self.edited, kept)[number]
+            result = self.follow_advice(check, {"precede": precede, "model": model, "typed": typed})
+            expected = answer_in_plain_python(self.package, self.edited, self.assignments)[number]
             assert eval(ANSWER, {"result": result}) == expected, check
             self.verdicts.add(result.verdict)
 

@@ -125,9 +125,13 @@ def test_coverage_measures_a_module_that_the_model_imports(run):
 )
 def test_a_session_answers_as_a_new_process_after_each_edit(jobs, autoreload, run, tmp_path):
     run("project", f"edits.py {autoreload} {jobs}")
-    rounds = dict(enumerate(json.loads((tmp_path / "project/rounds.json").read_text()), 1))
-    assert {number: one for number, one in rounds.items() if one["named"] != one["fresh"]} == {}
-    assert re.search(r"rules\.py, line 4\b.*SyntaxError", rounds[13]["named"]["check"])
+    text = (tmp_path / "project/rounds.json").read_text().replace(f"{tmp_path}/project/", "")
+    rounds = dict(enumerate(json.loads(text), 1))
+    # Where the files do not load, the session's reload fails too, and the refusal stays.
+    broken = [number for number, one in rounds.items() if one["named"] != one["fresh"]]
+    assert broken == [13, 15, 18]
+    assert all("importlib.reload(" in rounds[number]["named"]["check"] for number in broken)
+    assert re.search(r"rules\.py, line 4\b.*SyntaxError", rounds[13]["fresh"]["check"])
     assert rounds[20]["named"]["check"] == "holds", "a relative import"
     # The false property is a lambda that uses the session's `Kind`, whose file is first edited in round 11.
     mixed = [one["mixed"] for one in rounds.values()]
@@ -135,33 +139,21 @@ def test_a_session_answers_as_a_new_process_after_each_edit(jobs, autoreload, ru
     assert "holds" not in mixed
 
 
-DATA_FILES = {
-    "computed": 'import os, pathlib\nSLACK = int(pathlib.Path(os.environ["EXTRA"]).read_text())',
-    "listed": 'import pathlib\nSLACK = sum(int(file.read_text()) for file in pathlib.Path().glob("ex*"))',
-}
+COMPUTED_NAME = 'import os, pathlib\nSLACK = int(pathlib.Path(os.environ["EXTRA"]).read_text())'
 EDIT_OF_DATA = """
-import os, pathlib
-os.environ["EXTRA"] = "extra"
+import pathlib
 import config, precede
 print(precede.check("mine.py", sends=2).verdict)
 pathlib.Path("extra").write_text("1")
-result = precede.check("mine.py", sends=2)
-print(result.verdict, *result.restrictions)
+precede.check("mine.py", sends=2)
 """
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("style", "answer"),
-    [
-        ("computed", "violated importing config anew"),
-        ("listed", "holds taking your import of config, which may be older than the files that it has read"),
-    ],
-)
-def test_an_edit_of_a_file_with_a_computed_name_counts_or_gets_a_note(style, answer, tmp_path):
+def test_an_edit_of_a_file_with_a_computed_name_is_refused(tmp_path, monkeypatch):
+    monkeypatch.setenv("EXTRA", "extra")
     folder = shutil.copytree(CASES / "sweep", tmp_path / "sweep")
-    (folder / "config.py").write_text((folder / "config.py").read_text() + DATA_FILES[style])
+    (folder / "config.py").write_text((folder / "config.py").read_text() + COMPUTED_NAME)
     (folder / "extra").write_text("0")
-    assert subprocess.check_output([sys.executable, "-c", EDIT_OF_DATA], cwd=folder, text=True).startswith(
-        f"holds\n{answer}"
-    )
+    done = subprocess.run([sys.executable, "-c", EDIT_OF_DATA], cwd=folder, text=True, capture_output=True)
+    assert done.stdout == "holds\n" and "older than a change of extra: call importlib.reload(config)" in done.stderr

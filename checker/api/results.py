@@ -7,7 +7,7 @@ Internally every job gives a `JobResult`. For these two functions it is wrapped 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from pathlib import Path
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Protocol, Self, TypedDict
@@ -92,8 +92,6 @@ class Checked(str, ResultAttributes):
     trace: Trace | None
     """The counterexample that is shown (for sizes, the run to a largest packet); None without one."""
     exit_code: int
-    import_notes: Sequence[str] = ()
-    """What the job has assumed about the imports of your program. These clauses are among its `restrictions` too."""
     model: str
     readings: dict[str, str]
     """For each ambiguous step of the model's paper, the letter of the interpretation that was checked."""
@@ -120,7 +118,7 @@ class Checked(str, ResultAttributes):
     def from_report(cls, report: JobResult) -> Self:
         """Return the result for a report. A report that wraps the engine's own result has it as `result`."""
         checked = cls.of([report], getattr(report, "result", report), report.json, report.trace)
-        checked.exit_code, checked.import_notes = report.exit_code, report.import_notes
+        checked.exit_code = report.exit_code
         return checked
 
     def lines(self) -> list[str]:

@@ -7,9 +7,8 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any
 
-from precede.checker.imports.notes import Notes, format_notes, job_notes
 from precede.checker.support.errors import HOLDS, INCOMPLETE
 from precede.checker.support.hooks import html_renderers
 from precede.checker.support.verdicts import Verdict
@@ -20,14 +19,6 @@ class JobResult(ABC):
 
     The functions of `support.verdicts` give the verdict and the exit code, so that all jobs agree on their precedence.
     """
-
-    _import_notes: Notes | None = None
-
-    def __new__(cls, *arguments: Any, **options: Any) -> Self:
-        """Give each result, whatever its class, what the running job assumes about the caller's imports."""
-        result = super().__new__(cls)
-        object.__setattr__(result, "_import_notes", job_notes.get())
-        return result
 
     if TYPE_CHECKING:  # a subclass defines it as a field or as a property, and a real property would forbid the first
 
@@ -62,18 +53,10 @@ class JobResult(ABC):
     @property
     def json(self) -> dict[str, Any]:
         """The document of `--json`."""
-        document = self.as_json()
-        if self.import_notes and "restrictions" in document:
-            return document | {"restrictions": [*document["restrictions"], *self.import_notes]}
-        return document
-
-    @property
-    def import_notes(self) -> list[str]:
-        """The clauses on the imports of the Python program that has run the job. A command has none."""
-        return format_notes(self._import_notes)
+        return self.as_json()
 
     def __str__(self) -> str:
-        return "\n".join(map(str, (*self.lines(), *(f"note: {clause}" for clause in self.import_notes))))
+        return "\n".join(map(str, self.lines()))
 
     def __repr__(self) -> str:
         return str(self)

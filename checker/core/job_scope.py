@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from precede.checker.imports.notes import job_notes
 from precede.checker.imports.scope import Scope, job_scopes, switch_scope, user_code_lock
 from precede.checker.support.job_caches import Jobs, around_all_jobs, around_each_job
 
@@ -18,8 +17,7 @@ def job_scope() -> Iterator[None]:
     """
     job, enclosing = object(), job_scopes.get() or []
     scopes: list[Scope] = []
-    token, notes = job_scopes.set(scopes), job_notes.get()
-    notes_token = job_notes.set({} if notes is None else notes)  # a nested job is part of the enclosing one
+    token = job_scopes.set(scopes)
     try:
         with user_code_lock:
             _clean_up()  # work on an earlier result may have filled the caches again
@@ -28,7 +26,6 @@ def job_scope() -> Iterator[None]:
         yield
     finally:
         job_scopes.reset(token)
-        job_notes.reset(notes_token)
         Jobs.running.discard(job)
         with user_code_lock:
             Jobs.has_ended = not Jobs.running

@@ -9,7 +9,7 @@ from types import ModuleType
 
 from .namespaces import get_home_name
 from .places import belongs_to_user, get_place
-from .process import find_start, read_change_time
+from .process import find_start
 from .records import find_record
 from .syntax import list_prefixes
 
@@ -28,15 +28,7 @@ def list_imported(names: Iterable[str], modules: Mapping[str, ModuleType] | None
 
 def _is_recent(module: ModuleType) -> bool:
     place = get_place(module)
-    return place.endswith(".py") and read_change_time(Path(place)) > find_start().time
-
-
-def list_dependencies(module: ModuleType) -> list[ModuleType]:
-    """Return the user's modules that a module imports. Its own packages count only if it names one of their members."""
-    names = find_record(module).imports
-    packages = list_prefixes(get_home_name(module))[:-1]
-    is_used = {name.rpartition(".")[0] for name in names if name not in sys.modules}
-    return list_imported(name for name in names if name not in packages or name in is_used)
+    return place.endswith(".py") and find_start().has_changed(Path(place))
 
 
 def list_closure(roots: Iterable[ModuleType], modules: Mapping[str, ModuleType] | None = None) -> list[ModuleType]:

@@ -1,7 +1,7 @@
 """Evaluates the simple expressions of a module again, such as `int(os.getenv("SLACK", 0))` or `config.SLACK + 1`.
 
 That shows whether the module still has the value that an import would give it today. Only plain values take part, so
-no code of the user runs, and nothing is read or changed.
+nothing is read or changed. No function of the user is called: one that only returns a simple expression is evaluated.
 """
 
 from __future__ import annotations
@@ -9,15 +9,20 @@ from __future__ import annotations
 import ast
 import builtins
 import copy
+import inspect
 import os
+import sys
 import warnings
 from collections.abc import Mapping
-from functools import lru_cache
+from contextlib import suppress
+from functools import lru_cache, partial
 from pathlib import Path
-from types import CodeType
+from types import CodeType, FunctionType, SimpleNamespace
 from typing import Any
 
-from .namespaces import ATOMS, MISSING, is_module, look_up
+from .namespaces import ATOMS, MISSING, get_home_name, is_module, look_up
+from .places import belongs_to_user
+from .records import find_record
 
 PATH_TYPE = type(Path())
 PLAIN_FUNCTIONS = (
@@ -46,10 +51,30 @@ def evaluate(node: ast.expr, owners: list[Any], environment: Mapping[str, str]) 
             value = dict(environment)
         elif value is os.getenv:
             value = lambda key, default=None: environment.get(key, default)  # noqa: E731
+        elif type(value) is FunctionType and belongs_to_user(home := sys.modules.get(get_home_name(value))):
+            value = partial(_evaluate_call, value, home, environment)
         elif not is_plain(value) and not any(value is function for function in PLAIN_FUNCTIONS):
             return MISSING
         values.append(value)
-    return MISSING if code is None else eval(code, {"__builtins__": {}, "values": values})
+    with suppress(_NotSimple):
+        return MISSING if code is None else eval(code, {"__builtins__": {}, "values": values})
+    return MISSING
+
+
+class _NotSimple(Exception):
+    """An expression calls a function that does more than return a simple expression."""
+
+
+def _evaluate_call(function: FunctionType, home: Any, environment: Any, /, *values: Any, **named: Any) -> Any:
+    for statement in find_record(home).syntax.statements:
+        match statement.node:
+            case ast.FunctionDef(body=[*head, ast.Return(ast.expr() as result)], decorator_list=[]) as definition:
+                if statement.variable == function.__qualname__ and len(head) == bool(ast.get_docstring(definition)):
+                    call = inspect.signature(function).bind(*values, **named)
+                    call.apply_defaults()
+                    if is_plain(value := evaluate(result, [SimpleNamespace(**call.arguments), home], environment)):
+                        return value
+    raise _NotSimple
 
 
 def is_plain(value: object) -> bool:

@@ -12,15 +12,12 @@ from pathlib import Path
 from types import ModuleType
 
 from . import syntax
-from .adoption import adopt
+from .adoption import adopt, node_modules
 from .places import PRECEDE_FOLDERS, list_modules_of
 from .records import RECORDS, read_source
 from .reuse import remember_modules, take_earlier_import
 from .scope import OutdatedModule, Scope, ScopeLoader, find_free_name, is_library, user_code_lock
 from .side_effects import confine_changes
-
-_permanent: set[ModuleType] = set()
-"""The modules that were imported for nodes."""
 
 
 def import_file(path: Path, scope: Scope) -> ModuleType:
@@ -37,7 +34,7 @@ def import_file(path: Path, scope: Scope) -> ModuleType:
             failed = scope.failure[1] if scope.failure and scope.failure[0] is error else file
             if failed not in retried:
                 retried.add(failed)
-                if take_earlier_import(scope, failed, error, fixed):
+                if take_earlier_import(scope, failed, fixed):
                     continue
             has_package = file.with_name("__init__.py") in scope.modules
             if not depth or _find_import_level(file) or (has_package and not isinstance(error, ImportError)):
@@ -50,11 +47,10 @@ def import_file(path: Path, scope: Scope) -> ModuleType:
 def import_for_good(path: Path) -> ModuleType:
     """Import a file for code that runs outside any job. Its modules stay imported where their names are free.
 
-    The caller's modules are taken even if they are outdated, except that of the file itself, and keep what the file
-    assigns in them.
+    The caller's modules keep what the file assigns in them.
     """
     scope = Scope()
-    scope.renewable = lambda module: module in _permanent or RECORDS[module].file == path.resolve()
+    scope.is_for_job = False
     with user_code_lock:
         module = import_file(path, scope)
         with scope:
@@ -63,10 +59,10 @@ def import_for_good(path: Path) -> ModuleType:
             names = {name for other in scope.modules.values() for name in RECORDS[other].imports}
             is_unfinished = any(name.partition(".")[0] not in sys.modules for name in names - {"*"})
         with Scope():
-            _permanent.update(own.values())
+            node_modules.update(own.values())
             for name, other in sorted(own.items()):
                 package, _, child = name.rpartition(".")
-                if sys.modules.get(name, other) in _permanent and sys.modules.get(package) is packages[name]:
+                if sys.modules.get(name, other) in node_modules and sys.modules.get(package) is packages[name]:
                     sys.modules[name] = other
                     if package:
                         vars(sys.modules[package]).setdefault(child, other)
@@ -94,7 +90,8 @@ def _count_packages(file: Path) -> int:
     package = file.parents[depth - 1].name
     if not depth or package in sys.stdlib_module_names:
         return 0
-    imports = [name.split(".") for _, name in syntax.list_imports(syntax.parse(read_source(file)), package)]
+    tree = syntax.Source(read_source(file), package).tree
+    imports = [name.split(".") for _, name in syntax.list_imports(tree, package)]
     members = {entry.stem for entry in file.parent.iterdir()}
     # If a neighbour has the name of the package, only the import of a submodule shows which of them is meant.
     uses_package = any(top == package and (top not in members or members & set(rest)) for top, *rest in imports)
@@ -108,7 +105,7 @@ def _import_once(file: Path, depth: int, scope: Scope) -> ModuleType:
     root = file.parents[depth]
     name = ".".join(file.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
     with _searching(scope, [str(root), str(file.parent)]), scope, confine_changes(scope):
-        if not scope.modules and not scope.passed and not list_modules_of(file):
+        if not scope.modules and not scope.has_companions and not list_modules_of(file):
             scope.preferred_folder = str(root)
         adopt(scope, syntax.list_prefixes(name) if depth or scope.preferred_folder else (), file)
         if file not in scope.modules and depth:
@@ -118,7 +115,6 @@ def _import_once(file: Path, depth: int, scope: Scope) -> ModuleType:
             _run_file(file, name if depth else find_free_name(name.replace(".", "_")), scope)
         if scope.refusal:
             raise scope.refusal
-        scope.require_current_classes()
         for module in scope.modules.values():
             RECORDS[module].announce_use()
         remember_modules(scope)

@@ -1,4 +1,8 @@
-"""Tells whether the caller's import is older than the environment, a data file, or a value that it has copied."""
+"""Tells whether the caller's import is older than the environment, a data file, or a value that it has copied.
+
+Once a job has taken an import as current, any later change of an input counts. Until then, the time of the import is
+not known, and a change since the start of Python counts unless something shows that the import came after it.
+"""
 
 from __future__ import annotations
 
@@ -7,147 +11,147 @@ import sys
 from collections.abc import Iterator
 from itertools import dropwhile
 from pathlib import Path
-from types import ModuleType
+from types import FunctionType, ModuleType
 
 from .dependencies import list_closure
-from .findings import Doubt, Finding
-from .namespaces import get_home_name, look_up
+from .expressions import is_plain
+from .namespaces import ATOMS, get_home_name, is_module, look_up
 from .places import belongs_to_user
-from .process import Moment, list_open_files, read_change_time
+from .process import Moment, read_change_time, take_moment
 from .reach import Reach
-from .records import find_record, seems_imported_as_created
-from .settings import compare, list_statements
+from .records import find_record
+from .settings import LAZY_IMPORT, compare, list_statements
 from .syntax import Function, Statement
-
-MAY_HAVE_READ_ENVIRONMENT = Finding(Doubt.UNKNOWN, "may be older than the environment")
 
 
 class Inputs:
-    """The findings on the inputs of one module."""
+    """What the statements of one module have read."""
 
     def __init__(self, module: ModuleType) -> None:
         self._module, self._record = module, find_record(module)
-        self.findings: list[Finding] = []
-        self.has_settings = False
-        """Whether a variable differs from its source, and no change of an input explains that."""
-        self._unverified: list[Reach] = []
-        self._needs_old_environment = False
-        for statement in list_statements(module):
-            if not (agrees := compare(module, statement)):
-                self._unverified.append(reach := Reach(module, statement))
-                found = list(self._examine(statement, reach, differs=agrees is False))
-                self.findings += found
-                self.has_settings |= agrees is False and all(each.doubt is Doubt.UNKNOWN for each in found)
-        if gone := sorted(file for file in self._record.data if not file.exists()):
-            self.findings.append(self._report_change(f"is older than the removal of {gone[0].name}"))
-        if not self._needs_old_environment and not self._record.is_own:
-            # The module agrees with today's environment, so under that, a later difference is a setting.
-            self._record.since = self._record.since._replace(environment=dict(os.environ))
-            self._record.finished = self._record.finished._replace(environment=dict(os.environ))
+        self._is_known = self._record.checked is not None
+        """Whether the import is known to be older than `_then`. Otherwise it is younger."""
+        self._then = self._record.checked or self._record.since
+        self._statements = [(one, Reach(module, one), compare(module, one)) for one in list_statements(module)]
+        self._has_query = any(reach.has_query for _, reach, _ in self._statements)
 
-    def is_safe_to_repeat(self) -> bool:
-        """Return whether a second import seems harmless.
+    def find_change(self) -> str | None:
+        """Return a change that the module seems to have missed, as in "older than a change of params.json"."""
+        for statement, reach, agrees in self._statements:
+            if not agrees:
+                variables, files = self._list_variables(statement, reach), self._list_file_changes(reach)
+                for change in (*variables, *files, *self._list_old_copies(statement, reach, agrees)):
+                    return change
+        gone = (file for file in self._then.inputs if isinstance(file, Path) and not file.exists())
+        return next((f"the removal of {file.name}" for file in gone if self._is_known and file.suffix != ".py"), None)
 
-        It must overwrite no file. It must not start an application again, as `Celery()` would. And it must open no file
-        that the caller has open, which would lose its lock when the copy closes that file.
-        """
-        for reach in self._unverified:
-            if reach.writes_files or (reach.libraries - sys.stdlib_module_names and not reach.reads_files):
-                return False
-        return {file for reach in self._unverified for file in reach.list_files()}.isdisjoint(list_open_files())
+    def take_snapshot(self) -> Moment:
+        """Return the present moment, with the state of the module's inputs."""
+        self._record.data = {file for _, reach, _ in self._statements for file in self._list_files(reach)}
+        inputs: dict[object, object] = {file: read_change_time(file) for file in self._record.data}
+        for statement, reach, agrees in self._statements:
+            inputs.update(_take_fingerprint(*copy, agrees) for copy in self._list_copies(statement, reach))
+        return take_moment()._replace(inputs=inputs)
 
-    def _report_change(self, reason: str) -> Finding:
-        warning = f"precede takes your import of {get_home_name(self._module)}, which {reason}"
-        return Finding(Doubt.INPUT_CHANGED, reason, warning)
+    def list_origins(self) -> list[ModuleType]:
+        """Return the modules from which this one has copied values."""
+        return [origin for one, reach, _ in self._statements for origin, _ in self._list_copies(one, reach)]
 
-    def _examine(self, statement: Statement, reach: Reach, differs: bool) -> Iterator[Finding]:
-        if reach.reads_environment:
-            yield self._examine_environment(statement, reach)
-        elif reach.libraries - sys.stdlib_module_names:
-            self._needs_old_environment = True
-            if any(not name.startswith("PYTEST_") for name in _list_changed_variables(self._record.since)):
-                yield MAY_HAVE_READ_ENVIRONMENT
-        if reach.reads_files or (reach.libraries and not reach.writes_files):
-            yield from self._examine_files(reach)
-        if statement.origin and not self._is_still_imported(statement.origin):
-            yield self._report_change(f"uses an unloaded import of {statement.origin.partition('.')[0]}")
-        if not isinstance(statement.node, Function):
-            yield from self._examine_copies(statement, reach, differs)
+    def _list_variables(self, statement: Statement, reach: Reach) -> Iterator[str]:
+        if not reach.reads_environment and not (reach.calls_library and self._is_known):
+            return
+        for name in sorted({name for name, _ in self._then.environment.items() ^ dict(os.environ).items()}):
+            if reach.may_read(name) and not name.startswith("PYTEST_") and not self._may_have_seen(statement, name):
+                yield f"a change of the environment variable {name}"
 
-    def _examine_environment(self, statement: Statement, reach: Reach) -> Finding:
-        self._needs_old_environment = True
-        record = self._record
-        since_start, since_seen = (
-            reach.strings & _list_changed_variables(at) for at in (record.since, record.finished)
-        )
-        if not since_start and not since_seen:
-            return MAY_HAVE_READ_ENVIRONMENT
-        reason = f"may be older than the environment variable {min(since_seen or since_start)}"
-        # The program may have set the variable before this import, or the module itself may have.
-        is_old_value = "dotenv" not in record.imports and compare(self._module, statement, record.since.environment)
-        if is_old_value or (since_seen and compare(self._module, statement, record.finished.environment) is not False):
-            return self._report_change(reason)
-        return Finding(Doubt.UNKNOWN, reason)
+    def _may_have_seen(self, statement: Statement, name: str) -> bool:
+        """Return whether the import seems to have set an environment variable itself, or a reload has followed it."""
+        if self._is_known or (compare(self._module, statement, self._then.environment) and self._record.is_reloaded):
+            return False
+        is_own = any(reach.assigns_environment and reach.mentions(name) for _, reach, _ in self._statements)
+        return is_own or "dotenv" in self._record.imports or self._record.is_reloaded
 
-    def _examine_files(self, reach: Reach) -> Iterator[Finding]:
-        files = reach.list_files()
-        self._record.data |= files if reach.reads_files else set()
-        changed = {file for file in files if read_change_time(file) >= self._record.since.time}
-        copied = {file for file in changed if not self._seems_read_as_it_is(file)}
-        if copied and reach.reads_files and not reach.writes_files and (closed := copied - list_open_files()):
-            yield self._report_change(f"may be older than {min(closed).name}")
-        elif changed:  # an open database changes all the time, and the module may have copied nothing from it
-            yield Finding(Doubt.UNKNOWN, f"may be older than {min(changed).name}")
-        elif reach.reads_files and not (reach.names_its_file and any(file.name != ".env" for file in files)):
-            yield Finding(Doubt.UNKNOWN, "may be older than the files that it has read")
+    def _reads_data(self, reach: Reach) -> bool:
+        # An open database changes all the time, which matters only if the import has copied something from it.
+        return reach.reads_files and not reach.writes_files and (self._has_query or "connect" not in reach.names)
 
-    def _seems_read_as_it_is(self, file: Path) -> bool:
-        return read_change_time(file) < self._record.finished.time and seems_imported_as_created(file)
+    def _list_files(self, reach: Reach) -> list[Path]:
+        names = reach.list_paths() if self._reads_data(reach) else set()
+        names |= {".env"} if reach.calls_library else set()  # libraries for settings read it without being told
+        paths = {os.path.join(folder, name) for name in names for folder in ("", *self._list_near_folders())}
+        return sorted(Path(path).resolve() for path in paths if os.path.isfile(path) and not path.endswith(".py"))
 
-    def _is_still_imported(self, name: str) -> bool:
-        return name.partition(".")[0] in sys.stdlib_module_names or (name.rpartition(".")[0] or name) in sys.modules
+    def _list_near_folders(self) -> list[str]:
+        return [str(folder) for folder in self._record.file.parents[:2]]
 
-    def _examine_copies(self, statement: Statement, reach: Reach, differs: bool) -> Iterator[Finding]:
-        """Examine the values that a statement has taken from the user's modules, as `from config import SLACK` does."""
-        home = get_home_name(self._module)
-        variables = sorted(reach.variables, key=lambda variable: (get_home_name(variable[0]), variable[1]))
-        origins = [origin for origin, _ in variables]
-        if differs and belongs_to_user(imported := sys.modules.get(statement.origin or "")):
-            origins.append(imported)
-        for origin in dict.fromkeys(origins):
-            if _is_imported_later(origin, self._module):
-                yield self._report_change(f"is older than your reload of {get_home_name(origin)}")
-        for origin, name in variables:
-            if any(_sets(origin, other, name) for other in find_record(origin).statements):
-                source = f"{get_home_name(origin)}.{name}"
-                advice = f"{source} was set after {home} copied it, and does not reach that module: "
-                advice += f"set {home}.{statement.variable} too"
-                yield Finding(Doubt.UNKNOWN, f"may be older than your setting of {source}", advice if differs else None)
-                return
-        sources = [(origin, name) for origin, name in variables if not belongs_to_user(look_up(origin, name))]
-        if differs and sources and not reach.reads_environment:
-            source = f"{get_home_name(sources[0][0])}.{sources[0][1]}"
-            yield Finding(Doubt.UNKNOWN, f"has a value of {statement.variable} that does not follow from {source}")
+    def _list_file_changes(self, reach: Reach) -> Iterator[str]:
+        if self._reads_data(reach) and self._has_moved(reach):
+            yield "a change of the working folder"
+        for file in filter(self._then.has_changed, self._list_files(reach)):
+            if self._is_known or not self._record.seems_to_have_read(file):
+                yield f"a change of {file.name}"
+
+    def _has_moved(self, reach: Reach) -> bool:
+        """Return whether a relative path in a statement has meant another file than it does now."""
+        here, paths = take_moment().folder, reach.list_paths()
+        if self._then.folder == here or "__file__" in reach.names or (self._record.is_reloaded and not self._is_known):
+            return False
+        # The folder in which Python has started is only a guess.
+        folders = {self._then.folder, *(() if self._is_known else self._list_near_folders())} - {here}
+        folders |= {here} if self._is_known else set()
+        names = [name for name in paths if not any(os.path.isabs(path) and path.endswith(name) for path in paths)]
+        return any(os.path.isfile(os.path.join(folder, name)) for folder in folders for name in names)
+
+    def _list_copies(self, statement: Statement, reach: Reach) -> list[tuple[ModuleType, str]]:
+        """Return the variables of other modules that a statement has used, as `from config import SLACK` does."""
+        variables = () if isinstance(statement.node, Function) else reach.variables
+        foreign = ((origin, name) for origin, name in variables if origin is not self._module)
+        copies = ((origin, name) for origin, name in foreign if not is_module(look_up(origin, name)))
+        return sorted((copy for copy in copies if copy[1] not in reach.assigned), key=lambda copy: copy[1])
+
+    def _list_old_copies(self, statement: Statement, reach: Reach, agrees: bool | None) -> Iterator[str]:
+        if statement.origin and _is_unloaded(statement.origin, look_up(self._module, statement.variable)):
+            yield f"the removal of {statement.origin.partition('.')[0]} from sys.modules"
+        for origin, name in self._list_copies(statement, reach):
+            key, fingerprint = _take_fingerprint(origin, name, agrees)
+            if self._then.inputs.get(key) == fingerprint:
+                continue
+            is_seen = self._is_known and key in self._then.inputs
+            is_later = (agrees is False or find_record(origin).is_reloaded) and _is_imported_later(origin, self._module)
+            if is_seen or is_later or (agrees is False and self._may_be_new(origin, name)):
+                yield f"a change of {get_home_name(origin)}.{name}"
+
+    def _may_be_new(self, origin: ModuleType, name: str) -> bool:
+        """Return whether a variable of another module has a setting, or may have got an edit from `%autoreload`."""
+        record = find_record(origin)
+        if self._then.has_changed(record.file) and not self._record.seems_to_have_read(record.file):
+            return True
+        statements = (one for one in record.syntax.statements if one.variable.partition(".")[0] == name)
+        return any(compare(origin, statement) is False for statement in statements)
 
 
-def _list_changed_variables(moment: Moment) -> set[str]:
-    """Return the environment variables that have changed since a moment."""
-    return {name for name, _ in moment.environment.items() ^ dict(os.environ).items()}
+def _take_fingerprint(origin: ModuleType, name: str, agrees: bool | None) -> tuple[object, object]:
+    """Return a key for a copied variable, and something that changes with its value but does not keep it alive.
+
+    Items count only for a statement that can be evaluated: one that cannot may have used a registry or a cache.
+    """
+    value, has_items = look_up(origin, name), agrees is not None
+    key = get_home_name(origin), name, has_items
+    if type(value) in ATOMS or (has_items and is_plain(value)):
+        return key, repr(value)
+    return key, hash(value.__code__) if type(value) is FunctionType and not has_items else id(value)
 
 
-def _sets(module: ModuleType, statement: Statement, name: str) -> bool:
-    """Return whether the statement is that of the global `name`, or of a member of it, and its value has been set."""
-    return statement.variable.partition(".")[0] == name and compare(module, statement) is False
+def _is_unloaded(name: str, value: object) -> bool:
+    """Return whether the import of a name has given a value from a module that Python has since forgotten."""
+    if belongs_to_user(value):
+        return sys.modules.get(get_home_name(value)) is not value
+    is_needed = type(value) is not LAZY_IMPORT and name.partition(".")[0] not in sys.stdlib_module_names
+    return is_needed and (name.rpartition(".")[0] or name) not in sys.modules
 
 
 def _is_imported_later(origin: ModuleType, module: ModuleType) -> bool:
     """Return whether a module that another one has used was imported again afterwards, and not as part of a cycle."""
-    if origin is module:
-        return False
-    record, name = find_record(module), get_home_name(origin)
-    if name not in record.is_before:  # decided once, since a job that hides a module changes the order
-        # Python moves a module to the end of `sys.modules` when its import or its reload ends.
-        record.is_before[name] = name in dropwhile(get_home_name(module).__ne__, list(sys.modules))
-    renewed = max(find_record(origin).since.time, find_record(origin).patched)
-    is_later = record.is_before[name] or renewed >= record.finished.time
+    # Python moves a module to the end of `sys.modules` when its import or its reload ends.
+    is_later = get_home_name(origin) in dropwhile(get_home_name(module).__ne__, list(sys.modules))
     return is_later and module not in list_closure([origin])

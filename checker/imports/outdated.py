@@ -1,86 +1,87 @@
-"""Decides which of the caller's modules a job takes as they are, and notes what it has assumed about those."""
+"""Refuses a job if a module of the caller is outdated, and says which modules to reload."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
-from types import ModuleType
+import sys
+from collections.abc import Iterable, Mapping
+from types import FunctionType, ModuleType
 
-from .dependencies import list_closure, list_dependencies
-from .edits import accept_patched, examine_source
-from .findings import Doubt, Finding
+from .edits import is_defined_in, is_edited, list_code, remove_bytecode
+from .expressions import is_plain
 from .inputs import Inputs
-from .namespaces import get_home_name
-from .notes import add_note, warn
+from .namespaces import get_home_name, is_class, look_up, read_namespace
+from .places import belongs_to_user, get_place
+from .process import find_start
+from .records import find_record
+from .scope import OutdatedModule
 
 
-class Examination:
-    """The findings on some modules of the caller, among which are all that they import."""
-
-    def __init__(self, modules: Iterable[ModuleType], pinned: Collection[ModuleType] = ()) -> None:
-        """The caller has passed objects of the `pinned` modules, so a copy of one would split a class in two."""
-        self._pinned = pinned
-        self.findings = {module: self._examine_source(module) for module in modules}
-        self._inputs: dict[ModuleType, Inputs] = {}
-        self._importers: dict[ModuleType, list[ModuleType]] = {}
-        for module, findings in self.findings.items():
-            if get_home_name(module) == "__main__":  # it is still running
-                continue
-            for dependency in list_dependencies(module):
-                self._importers.setdefault(dependency, []).append(module)
-            if all(finding.doubt is not Doubt.EDITED for finding in findings):
-                self._inputs[module] = Inputs(module)
-                findings += self._inputs[module].findings
-
-    def _examine_source(self, module: ModuleType) -> list[Finding]:
-        finding = examine_source(module)
-        if finding and finding.doubt is Doubt.EDITED:
-            is_worth_keeping = module in self._pinned or finding.warning is not None
-            if accept_patched(module, is_lenient=is_worth_keeping):
-                finding = examine_source(module)
-        return [finding] if finding else []
-
-    def list_affected(self, module: ModuleType) -> list[ModuleType]:
-        """Return a module, and those that import it, directly or not."""
-        affected = [module]
-        for known in affected:  # the list grows
-            affected += [importer for importer in self._importers.get(known, ()) if importer not in affected]
-        return affected
-
-    def is_outdated(self, module: ModuleType) -> bool:
-        """Return whether a job needs a copy of a module for the sake of its own file or inputs."""
-        doubt = max((finding.doubt for finding in self.findings[module]), default=Doubt.UNKNOWN)
-        if doubt in (Doubt.UNKNOWN, Doubt.EDITED):
-            return doubt is Doubt.EDITED
-        affected = self.list_affected(module)
-        if any(other in self._pinned for other in affected):
-            return False
-        inputs = [self._inputs[other] for other in affected if other in self._inputs]
-        return doubt is Doubt.EDITED_OR_SET or all(not one.has_settings and one.is_safe_to_repeat() for one in inputs)
-
-    def explain(self, module: ModuleType) -> str:
-        """Return the strongest reason against a module, as a clause."""
-        strongest = max(self.findings[module], key=lambda finding: finding.doubt)
-        return f"your import of {get_home_name(module)} {strongest.reason}"
-
-    def has_differences(self, module: ModuleType) -> bool:
-        """Return whether a variable of a module is seen to differ from what a new import would give it."""
-        return module not in self._inputs or self._inputs[module].has_settings
-
-    def note_assumptions(self, module: ModuleType) -> None:
-        """Say in the result why a module that the job takes as it is may not be what a new import would give."""
-        for finding in self.findings[module]:
-            add_note(f"taking your import of {{}}, which {finding.reason}", get_home_name(module))
-
-    def warn_of_differences(self, module: ModuleType, is_taken: bool) -> None:
-        """Log the warnings that apply, given whether the job takes the module or a copy."""
-        for finding in self.findings[module]:
-            if finding.warning and is_taken == (finding.doubt < Doubt.EDITED_OR_SET):
-                warn(finding.warning)
+def find_change(module: ModuleType) -> str | None:
+    """Return what a module is older than, such as "an edit of config.py"; None if nothing shows a change."""
+    return f"an edit of {find_record(module).file.name}" if is_edited(module) else Inputs(module).find_change()
 
 
-def note_assumptions(modules: Iterable[ModuleType]) -> None:
-    """Say in the result why the modules of an object that is checked as it is may differ from a new import."""
-    closure = list_closure(modules)
-    examination = Examination(closure, pinned=closure)
-    for module in closure:
-        examination.note_assumptions(module)
+def require_current(modules: Iterable[ModuleType]) -> None:
+    """Raise OutdatedModule if one of these modules is outdated. The running program cannot be, and is left out."""
+    changes = {module: find_change(module) for module in modules if get_home_name(module) != "__main__"}
+    inputs = {module: Inputs(module) for module in changes}
+    for module, change in changes.items():
+        record, now = find_record(module), inputs[module].take_snapshot()
+        record.mark_seen(now)
+        if change is None:
+            record.checked = now
+        elif is_edited(module):
+            remove_bytecode(module)
+    if outdated := [module for module, change in changes.items() if change]:
+        reloads = _list_reloads(outdated, {module: each.list_origins() for module, each in inputs.items()})
+        first = next(module for module in reloads if module in outdated)
+        calls = ", then ".join(f"importlib.reload({get_home_name(module)})" for module in reloads)
+        raise OutdatedModule(
+            f"your import of {get_home_name(first)} may be older than {changes[first]}: "
+            f"call {calls}, and repeat your imports and settings"
+        )
+
+
+def _list_reloads(outdated: list[ModuleType], origins: Mapping[ModuleType, list[ModuleType]]) -> list[ModuleType]:
+    """Return the outdated modules and those that have copied values from them, each after its origins."""
+    reloads: list[ModuleType] = []
+    visited = set()
+
+    def visit(module: ModuleType) -> bool:
+        if module not in visited:
+            visited.add(module)
+            if list(filter(visit, origins.get(module, ()))) or module in outdated:
+                reloads.append(module)
+        return module in reloads
+
+    for module in reversed(list(origins)):  # importers come last, in case an edit has added a copy
+        visit(module)
+    return reloads
+
+
+def find_successor(cls: type) -> type | None:
+    """Return the class that a reload has put in the place of this one, if any."""
+    module = _find_renewed_home(cls)
+    successor = look_up(module, cls.__qualname__)
+    return successor if is_class(successor) and successor is not cls else None
+
+
+def is_superseded(value: type | FunctionType) -> bool:
+    """Return whether a class or a function is from before a reload, and differs from what its module has now."""
+    module = _find_renewed_home(value)
+    if module is None or look_up(module, value.__qualname__) is value:
+        return False
+    old, new = read_namespace(value), read_namespace(find_successor(value) if is_class(value) else None)
+    values = [(old[name], new[name]) for name in old.keys() & new.keys() if not name.startswith("__")]
+    functions = [code for code in list_code(value) if code.co_filename == get_place(module)]
+    has_other_values = any(is_plain(pair) and pair[0] != pair[1] for pair in values)
+    return has_other_values or not is_defined_in(find_record(module).source, module, functions)
+
+
+def _find_renewed_home(value: object) -> ModuleType | None:
+    """Return the module of a class or a function, if it was reloaded, or may have been imported after an edit."""
+    module = sys.modules.get(name := get_home_name(value))
+    if name == "__main__" or not belongs_to_user(module):
+        return None
+    record = find_record(module)
+    return module if record.is_reloaded or find_start().has_changed(record.file) else None

@@ -19,15 +19,29 @@ AT_FDCWD, STATX_BTIME = -100, 0x800
 
 
 class Moment(NamedTuple):
-    """A time, in seconds since the epoch, with the environment variables of that time."""
+    """A time, in seconds since the epoch, with the environment variables and the working folder of that time."""
 
     time: float
     environment: Mapping[str, str]
+    folder: str
+    inputs: Mapping[object, object] = {}
+    """The change times of some files, and the fingerprints of some variables."""
+
+    def has_changed(self, file: Path) -> bool:
+        """Return whether a file was changed after this moment. The clock of files is coarser than `time`."""
+        changed = read_change_time(file)
+        return changed != self.inputs[file] if file in self.inputs else changed > self.time
 
 
 def take_moment() -> Moment:
     """Return the present moment."""
-    return Moment(time.time(), dict(os.environ))
+    return Moment(time.time(), dict(os.environ), _find_folder())
+
+
+def _find_folder() -> str:
+    with suppress(OSError):  # it was removed
+        return os.getcwd()
+    return ""
 
 
 @cache
@@ -43,8 +57,9 @@ def find_start() -> Moment:
         started = process.create_time()
         if sys.platform == "linux":  # there psutil counts from a boot time in whole seconds
             started += time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) - psutil.boot_time()
-        return Moment(started + CLOCK_TICK, process.environ())
-    return Moment(0, dict(os.environ))
+        environment = process.environ()
+        return Moment(started + CLOCK_TICK, environment, os.path.realpath(environment.get("PWD", os.sep)))
+    return take_moment()._replace(time=0)
 
 
 def read_change_time(file: Path) -> float:
@@ -55,16 +70,17 @@ def read_change_time(file: Path) -> float:
     return 0
 
 
-def is_new_and_read(file: Path) -> bool:
-    """Return whether a file has not been changed since it was created, and was read afterwards, as by an import.
-
-    An editor that replaces a file creates it too, so this is no proof. Ask before precede itself reads the file.
-    """
+def is_read(file: Path) -> bool:
+    """Return whether a file may have been read since its last change. Ask before precede itself reads it."""
     with suppress(OSError):
-        status = file.stat()
-        changed = read_change_time(file)
-        return status.st_atime >= changed and changed - _read_birth_time(file, status) < MAX_WRITING_SECONDS
+        seconds = file.stat().st_atime - read_change_time(file)
+        return seconds > 0 or (seconds == 0 and not is_new(file))  # creating a file sets both times
     return False
+
+
+def is_new(file: Path) -> bool:
+    """Return whether a file has not been changed since it was created. An editor that replaces it creates it too."""
+    return read_change_time(file) - _read_birth_time(file, file.stat()) < MAX_WRITING_SECONDS
 
 
 def _read_birth_time(file: Path, status: os.stat_result) -> float:
@@ -79,12 +95,3 @@ def _read_birth_time(file: Path, status: os.stat_result) -> float:
             mask, seconds, nanoseconds = struct.unpack_from("I76xqI", record)
             return float(seconds + nanoseconds / 1e9) if mask & STATX_BTIME else 0
     return 0
-
-
-def list_open_files() -> set[Path]:
-    """Return the files that this process has open."""
-    with suppress(Exception):
-        import psutil
-
-        return {Path(file.path) for file in psutil.Process().open_files()}
-    return set()

@@ -3,21 +3,20 @@
 from __future__ import annotations
 
 import ast
+import dis
 import os
 import re
 import sys
 import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from dis import opmap
 from functools import lru_cache
-from pathlib import Path
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
 from .expressions import PATH_TYPE, evaluate
 from .namespaces import get_home_name, is_class, is_module, look_up, read_class_field, read_namespace
-from .places import belongs_to_user, get_place
+from .places import belongs_to_user
 from .records import find_record
 from .syntax import Function, Statement, keeps_results, list_imports
 
@@ -41,6 +40,8 @@ WITHOUT_INPUT = frozenset(
     )
 )
 """Packages whose functions read neither files nor the environment, unless their names are a `READING_CALL`."""
+MIN_PART_LENGTH = 3
+"""Of a string that may be part of the name of an environment variable."""
 CONSTRUCTORS = frozenset({"__init__", "__new__", "__post_init__", "__call__", "__wrapped__", "__func__"})
 
 
@@ -53,11 +54,13 @@ class Reach:
         self.strings: set[str] = set()
         self.variables: set[tuple[ModuleType, str]] = set()
         """The globals of the user's modules."""
+        self.assigned: set[str] = set()
+        """The globals that the called functions assign, such as counters."""
         self._values: dict[int, Any] = {}
         self._owners: list[Any] = []
-        self._assigns_items = self._enters_function = False
+        self._assigns_items = False
         self._calls = any(isinstance(node, ast.Call) for node in ast.walk(statement.node))
-        imports = [name for _, name in list_imports(statement.node, look_up(module, "__package__"))]
+        imports = [name for _, name in list_imports(statement.node, find_record(module).package)]
         for name in [statement.origin] if statement.origin else imports:  # the latter may stand in a `try`
             home, _, member = name.rpartition(".")
             if belongs_to_user(origin := sys.modules.get(home)):
@@ -76,7 +79,9 @@ class Reach:
 
     def _read_code(self, code: CodeType, module: ModuleType) -> None:
         self.names.update(code.co_names)
-        self._assigns_items |= opmap["STORE_SUBSCR"] in code.co_code[::2]
+        self._assigns_items |= dis.opmap["STORE_SUBSCR"] in code.co_code[::2]
+        if dis.opmap["STORE_GLOBAL"] in code.co_code[::2]:
+            self.assigned.update(one.argval for one in dis.get_instructions(code) if one.opname == "STORE_GLOBAL")
         if not any(owner is module for owner in self._owners):
             self._owners.append(module)
         for constant in code.co_consts:
@@ -102,18 +107,26 @@ class Reach:
         elif not self._calls:
             return
         elif type(value) is FunctionType and belongs_to_user(home):
-            self._enters_function = True
             self._read_code(value.__code__, home)
         elif look_up(value, "__wrapped__") is not None:
             self._owners.append(value)
         elif belongs_to_user(home):
             bases = read_class_field(value if is_class(value) else type(value), "__mro__")
             self._values |= {id(base): base for base in bases}
+            self.strings.update(name for base in bases for name in _list_fields(base))
             self._owners += [value, *(base for base in bases if belongs_to_user(sys.modules.get(get_home_name(base))))]
 
     def mentions(self, name: object) -> bool:
         """Return whether a name occurs, as that of a variable or as a string."""
         return name in self.names or name in self.strings
+
+    def may_read(self, variable: str) -> bool:
+        """Return whether the statement's strings could make up the name of an environment variable."""
+        parts = [part.upper() for part in self.strings if len(part) >= MIN_PART_LENGTH or part == variable]
+        if not self.reads_environment:  # a library for settings may put a prefix before the name of a field
+            return any(f"_{variable.upper()}".endswith(f"_{part}") for part in parts)
+        reads_all = not self.strings and not self.assigns_environment
+        return reads_all or any(part in variable.upper() for part in parts)
 
     def may_change(self, container: object, name: object) -> bool:
         """Return whether the statement may change a container, or the variable or attribute of this name."""
@@ -121,17 +134,15 @@ class Reach:
         return is_reflective or id(container) in self._values or self.mentions(name)
 
     @property
-    def writes_environment(self) -> bool:
-        """Whether the statement may set environment variables, itself or by a library that loads them from a file."""
+    def assigns_environment(self) -> bool:
+        """Whether the statement itself may set environment variables."""
         assigns = self._assigns_items or not self.names.isdisjoint({"setdefault", "update", "putenv"})
-        return (self.reads_environment and assigns) or bool(self.reads_files and self.libraries)
+        return self.reads_environment and assigns
 
     @property
-    def names_its_file(self) -> bool:
-        """Whether the statement is so simple that a file which it names is the one that it reads."""
-        choices = (ast.BoolOp, ast.IfExp, ast.JoinedStr, ast.comprehension, ast.For, ast.If, ast.Try, ast.List)
-        has_choice = any(isinstance(node, choices) for node in ast.walk(self._node))
-        return not (has_choice or self._enters_function or "connect" in self.names)  # a database has several files
+    def writes_environment(self) -> bool:
+        """Whether it may do so, or call a library that loads them from a file."""
+        return self.assigns_environment or bool(self.reads_files and self._list_libraries())
 
     @property
     def reads_environment(self) -> bool:
@@ -149,34 +160,42 @@ class Reach:
     def writes_files(self) -> bool:
         """Whether the name or the mode of a call suggests that it changes a file."""
         has_mode = "open" in self.names and any(map(WRITING_MODE.fullmatch, self.strings))
-        is_query = any(map(READING_SQL.match, self.strings)) and not any(map(WRITING_SQL.match, self.strings))
-        has_sql = "execute" in self.names and not is_query
+        has_sql = "execute" in self.names and not self.has_query
         return self._calls and (has_mode or has_sql or any(map(WRITING_CALL.fullmatch, self.names)))
 
     @property
-    def libraries(self) -> set[str]:
-        """The packages that the statement may call, and that could read or change anything."""
+    def has_query(self) -> bool:
+        """Whether the statement has SQL that only reads."""
+        return any(map(READING_SQL.match, self.strings)) and not any(map(WRITING_SQL.match, self.strings))
+
+    @property
+    def calls_library(self) -> bool:
+        """Whether the statement may call an installed library that could read the environment."""
+        return bool(self._list_libraries() - sys.stdlib_module_names)
+
+    def _list_libraries(self) -> set[str]:
         homes = {get_home_name(value) for value in self._values.values()} if self._calls else set()
         return {home.partition(".")[0] for home in homes if not belongs_to_user(sys.modules.get(home))} - WITHOUT_INPUT
 
-    def list_files(self) -> set[Path]:
-        """Return the existing files that the statement names. Only `stat` is used on them."""
+    def list_paths(self) -> set[str]:
+        """Return the strings and paths in the statement, any of which may name a file."""
         values = [*self.strings, *self._values.values()]
-        if self.libraries - sys.stdlib_module_names:  # libraries for settings read it without being told
-            values.append(".env")
         for call in (node for node in ast.walk(self._node) if isinstance(node, ast.Call)):
             for part in (*call.args, getattr(call.func, "value", call.func)):
                 with suppress(Exception):
                     values.append(evaluate(part, [self._module], os.environ))
-        folder = os.path.dirname(get_place(self._module))
-        names = {str(value) for value in values if type(value) in (str, PATH_TYPE)}
-        paths = {os.path.join(base, name) for name in names for base in ("", folder, os.path.dirname(folder))}
-        return {Path(path).resolve() for path in paths if os.path.isfile(path) and not path.endswith(".py")}
+        return {str(value) for value in values if type(value) in (str, PATH_TYPE)}
 
 
 def list_reaches(modules: Iterable[ModuleType]) -> list[Reach]:
     """Return what each statement of these modules reaches."""
-    return [Reach(module, statement) for module in modules for statement in find_record(module).statements]
+    return [Reach(module, statement) for module in modules for statement in find_record(module).syntax.statements]
+
+
+def _list_fields(cls: type) -> Iterable[str]:
+    """Return the annotated names of a class, after which libraries for settings name environment variables."""
+    annotations = look_up(cls, "__annotations__")
+    return annotations if type(annotations) is dict else ()
 
 
 @lru_cache(maxsize=4096)

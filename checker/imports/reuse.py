@@ -15,12 +15,11 @@ from typing import cast
 
 from .adoption import adopt
 from .dependencies import list_closure
-from .findings import Doubt
-from .notes import add_note
-from .outdated import Examination
+from .outdated import find_change
 from .reach import list_reaches
 from .records import RECORDS
 from .scope import Scope, Table
+from .settings import has_differences
 
 _earlier: dict[Path, tuple[dict[str, ModuleType], set[object]]] = {}
 """For each file: the modules of the last job that ran it, and the names of the caller's variables that they changed."""
@@ -38,8 +37,8 @@ def remember_modules(scope: Scope) -> None:
             _earlier[RECORDS[module].file] = modules, scope.assigned
 
 
-def take_earlier_import(scope: Scope, file: Path, error: Exception, fixed: Mapping[Path, ModuleType]) -> bool:
-    """Give a scope the earlier import of a file that has now raised `error`; return whether that was possible.
+def take_earlier_import(scope: Scope, file: Path, fixed: Mapping[Path, ModuleType]) -> bool:
+    """Give a scope the earlier import of a file whose import has now failed; return whether that was possible.
 
     `fixed` are the modules whose classes the job already uses.
     """
@@ -65,16 +64,13 @@ def take_earlier_import(scope: Scope, file: Path, error: Exception, fixed: Mappi
             scope.modules[RECORDS[module].file] = module
         adopt(scope, [name for module in needed for name in RECORDS[module].imports])
     _unrepeatable.add(file)
-    clause = f"taking {{}} from an earlier job, since a second import of {file.name} raises {type(error).__name__}"
-    for name in kept:
-        add_note(clause, name)
     return True
 
 
 def _set_environment(scope: Scope, modules: Iterable[ModuleType]) -> None:
     """Set within the current scope the variables that these imports have set, unless the caller has changed them."""
     for record in (RECORDS[module] for module in modules):
-        for name, value in record.finished.environment.items() - record.since.environment.items():
+        for name, value in (record.checked or record.since).environment.items() - record.since.environment.items():
             if os.environ.get(name) == record.since.environment.get(name):
                 scope.own_entry(cast(Table, os.environ), name)
                 os.environ[name] = value
@@ -88,7 +84,4 @@ def _is_unchanged(kept: dict[str, ModuleType]) -> bool:
         for name, module in kept.items():
             trial.bind(name, module)
         _set_environment(trial, kept.values())
-        examination = Examination(list_closure(kept.values()))
-        has_old_copy = any(examination.has_differences(module) for module in kept.values())
-    doubts = {finding.doubt for findings in examination.findings.values() for finding in findings}
-    return not has_old_copy and doubts <= {Doubt.UNKNOWN}
+        return not any(map(find_change, list_closure(kept.values()))) and not any(map(has_differences, kept.values()))

@@ -1,9 +1,9 @@
 """Gives the files of a job their modules, by Python's own import and under their ordinary names.
 
-A `Scope` is a set of changes to `sys.modules` and `sys.path`: outdated modules are hidden, and the modules that the job
-imports are added. At most one scope is current, which means that its changes are applied. So the caller gets its own
-modules back after a job, and two models can each have a `config.py`. Only while a scope is current does precede have a
-finder in `sys.meta_path`.
+A `Scope` is a set of changes to `sys.modules` and `sys.path`: the modules that the job imports are added, in place
+of others of their names. At most one scope is current, which means that its changes are applied. So the caller gets its
+own modules back after a job, and two models can each have a `config.py`. Only while a scope is current does precede
+have a finder in `sys.meta_path`.
 """
 
 from __future__ import annotations
@@ -21,12 +21,10 @@ from threading import RLock, active_count
 from types import CodeType, ModuleType
 from typing import Any, ClassVar, cast
 
-from .edits import find_lasting_change
-from .namespaces import get_home_name, is_class, is_module, look_up, read_namespace
-from .notes import add_note
+from .namespaces import get_home_name, is_module, look_up, read_namespace
 from .places import get_origin, get_place, is_user_place
-from .process import find_start, read_change_time, take_moment
-from .records import RECORDS, Record, find_record, is_same_place
+from .process import take_moment
+from .records import RECORDS, Record, is_same_place
 
 user_code_lock = RLock()
 """Held while user code runs, because the current scope, the coverage marks and `sys.stdout` are shared by threads."""
@@ -43,14 +41,7 @@ _ABSENT: Any = object()
 
 
 class OutdatedModule(Exception):
-    """Neither the caller's `module` nor a copy of it is the program that the caller means."""
-
-    def __init__(self, module: ModuleType, reason: str) -> None:
-        name = module.__name__
-        super().__init__(
-            f"{reason}: call importlib.reload({name}) and repeat your imports and settings, or restart Python"
-        )
-        self.module = module
+    """A module or an object of the caller is older than a change. The message says what to reload."""
 
 
 class Scope:
@@ -64,12 +55,8 @@ class Scope:
         """Where modules are looked for before `sys.path`."""
         self.modules: dict[Path, ModuleType] = {}
         """The one module of each file."""
-        self.outdated: dict[Path, tuple[ModuleType, str]] = {}
-        """For each file, the caller's hidden module and the reason."""
         self.own: set[ModuleType] = set()
         """The modules that precede has run."""
-        self.examined: set[ModuleType] = set()
-        """The caller's modules that are either taken or hidden."""
         self.taken: list[ModuleType] = []
         """The caller's modules that the job uses as they are."""
         self.assigned: set[object] = set()
@@ -79,12 +66,12 @@ class Scope:
         self.on_take: Callable[[list[ModuleType]], None] | None = None
         self.preferred_folder: str | None = None
         """A folder whose files replace the caller's modules of the same names."""
-        self.renewable: Callable[[ModuleType], bool] | None = None
-        """For a node, which shares the caller's modules: whether one may be imported anew. None for a job."""
+        self.is_for_job = True
+        """False for a node, which shares the caller's modules."""
         self.failure: tuple[BaseException, Path] | None = None
         """The last exception of an import, with the innermost file whose import it has ended."""
-        self.passed: list[Any] = []
-        """The classes, modules and sentinels that the job has got from the caller."""
+        self.has_companions = False
+        """Whether the caller has passed objects that use its own modules, which therefore cannot be replaced."""
         self.compilers: dict[Path, tuple[str, Compiler]] = {}
         """For each named file, its path as it was typed, and the function that instruments it."""
         self.on_switch: list[Callable[[], None]] = []
@@ -98,11 +85,6 @@ class Scope:
         """For each changed entry of a table, that table and the value which the next switch puts there."""
         self._portions: dict[str, list[str]] = {}
         self._appended: list[str] = []
-
-    @property
-    def is_for_job(self) -> bool:
-        """Whether the scope is that of a job, and not of a node."""
-        return self.renewable is None
 
     def __reduce__(self) -> tuple[Any, ...]:
         return Scope, (self.folders,)  # the modules travel with the model
@@ -191,7 +173,8 @@ class Scope:
 
     def execute(self, module: ModuleType) -> None:
         """Run a module from its source, unless its file has a module already. Raises OutdatedModule."""
-        record, name = Record(module, take_moment(), is_source_known=True), module.__name__
+        record, name = Record(module, take_moment()), module.__name__
+        record.is_source_known = True
         self.own.add(module)
         self.adopt(self, (), record.file)
         if self.modules.setdefault(record.file, module) is not module:
@@ -199,31 +182,24 @@ class Scope:
             return
         try:
             RECORDS[module] = record
-            self._prepare(module)
+            if name in (self.shadowed or ()) and not hasattr(module, "__path__"):
+                # The analyses find a module by its name, and trust those of libraries.
+                module.__name__ = find_free_name(name)
+                self.bind(module.__name__, module)
             module.__file__, compiler = self.compilers.get(record.file, (module.__file__, compile_source))
             code = compiler(record.source or record.file.read_bytes(), module)
             self.adopt(self, record.imports, None)
             self.shadow({name.partition(".")[0] for name in record.imports}, record.file)
-            record.mark_seen()
+            record.mark_seen(record.since)
             record.announce_use()
             linecache.cache.pop(code.co_filename, None)  # explanations and proofs read the lines from there
             _run_code(code, module)
-            record.finished, record.is_own = take_moment(), True
-            self._require_faithful_copy(module)
+            record.checked = take_moment()
         except BaseException as error:
             del self.modules[record.file]
             self.refusal = error if isinstance(error, OutdatedModule) else self.refusal
             self.failure = self.failure if self.failure and self.failure[0] is error else (error, record.file)
             raise
-
-    def _prepare(self, module: ModuleType) -> None:
-        name = module.__name__
-        if hasattr(module, "__path__"):  # the copy of a package keeps its unchanged submodules
-            for child in [child for child in sys.modules.copy() if child.rpartition(".")[0] == name]:
-                self.bind(child, sys.modules[child])
-        elif name in (self.shadowed or ()):  # the analyses find a module by its name, and trust those of libraries
-            module.__name__ = find_free_name(name)
-            self.bind(module.__name__, module)
 
     def shadow(self, names: Iterable[str], importer: Path) -> None:
         """Let the neighbours of a script take these top-level names from other modules, until the script is loaded."""
@@ -239,29 +215,6 @@ class Scope:
                 self.shadowed[name] = pop_package(name)
                 for key in self.shadowed[name]:
                     self.own_entry(sys.modules, key, self.shadowed[name])
-
-    def _require_faithful_copy(self, copy: ModuleType) -> None:
-        if RECORDS[copy].file not in self.outdated:
-            return
-        module, reason = self.outdated[RECORDS[copy].file]
-        outdated = f"your import of {module.__name__} is from before an edit, and a new one would"
-        if changed := find_lasting_change(module):
-            raise OutdatedModule(module, f"{outdated} not undo what the old one has assigned in {changed}")
-        pairs = [(module, copy), *((value, vars(copy).get(key)) for key, value in vars(module).items())]
-        replaced = {id(old) for old, new in pairs if old is not new}
-        if not replaced.isdisjoint(map(id, self.passed)):
-            raise OutdatedModule(module, f"{outdated} differ from the one that your class or function uses")
-        add_note(f"importing {{}} anew, without any settings of yours, since {reason}", module.__name__)
-
-    def require_current_classes(self) -> None:
-        """Raise OutdatedModule if the caller has passed a class from before the edit of a module that is used here."""
-        for module in self.modules.values():
-            for cls in filter(is_class, self.passed):
-                is_member = cls.__module__ == module.__name__ and look_up(module, cls.__qualname__) not in (cls, None)
-                file = find_record(module).file
-                if is_member and (file in self.outdated or read_change_time(file) > find_start().time):
-                    reason = f"what you passed uses {module.__name__}.{cls.__qualname__} from before an edit"
-                    raise OutdatedModule(module, reason)
 
 
 def _run_code(code: CodeType, module: ModuleType) -> None:

@@ -7,6 +7,7 @@ import os
 import sys
 import types
 from collections.abc import Iterator, Mapping
+from functools import cache
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -17,16 +18,17 @@ from .records import find_record
 from .syntax import Function, Statement
 
 LAZY_IMPORT = getattr(types, "LazyImportType", object())
+CACHED_FUNCTION = type(cache(len))
 
 
 def list_statements(module: ModuleType) -> Iterator[Statement]:
     """Yield the statements of a module, with one for each name that it has got from `from ... import *`."""
     record = find_record(module)
-    for statement in record.statements:
+    for statement in record.syntax.statements:
         if statement.name != "*":
             yield statement
         elif belongs_to_user(origin := sys.modules.get(home := str(statement.origin).removesuffix(".*"))):
-            bound = _list_bound_names(record.tree)
+            bound = _list_bound_names(record.syntax.tree)
             for name in sorted(read_namespace(origin).keys() & read_namespace(module).keys() - bound):
                 if not name.startswith("_"):
                     yield statement._replace(name=name, origin=f"{home}.{name}")
@@ -39,15 +41,9 @@ def _list_bound_names(tree: ast.Module) -> set[str]:
     return names | {node.name for node in nodes if isinstance(node, Function | ast.ClassDef)}
 
 
-def list_differences(module: ModuleType) -> list[str]:
-    """Return the variables, such as "SLACK" or "Mine.slack", whose values are not those that the source gives."""
-    return [statement.variable for statement in list_statements(module) if compare(module, statement) is False]
-
-
-def has_unverified_values(module: ModuleType) -> bool:
-    """Return whether a module has a variable whose value cannot be compared with its source, such as `Settings(0)`."""
-    assignments = (one for one in find_record(module).statements if one.name and isinstance(one.node, ast.expr))
-    return any(compare(module, assignment) is None for assignment in assignments)
+def has_differences(module: ModuleType) -> bool:
+    """Return whether a variable is seen to have another value than the source would give it now."""
+    return any(compare(module, statement) is False for statement in list_statements(module))
 
 
 def compare(module: ModuleType, statement: Statement, environment: Mapping[str, str] = os.environ) -> bool | None:
@@ -58,6 +54,8 @@ def compare(module: ModuleType, statement: Statement, environment: Mapping[str, 
     if statement.owner and not is_plain(present) and not isinstance(statement.node, Function):
         return None  # enums, named tuples and others replace what stands in their bodies
     if isinstance(statement.node, Function):
+        if type(present) is CACHED_FUNCTION and not present.cache_info().currsize:
+            return True
         if statement.node.decorator_list or statement.name.startswith("__"):
             return None
         return type(present) is FunctionType and present.__code__.co_name == statement.name

@@ -8,6 +8,7 @@ import warnings
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import cached_property
 from importlib.util import resolve_name
 from itertools import accumulate
 from typing import NamedTuple
@@ -37,11 +38,33 @@ class Statement(NamedTuple):
         return f"{self.variable} {self.origin or isinstance(self.node, Function) or ast.dump(self.node)}"
 
 
-def parse(source: bytes) -> ast.Module:
-    """Return the syntax tree, or an empty one if the source has errors."""
-    with suppress(SyntaxError, ValueError), warnings.catch_warnings(action="ignore"):
-        return ast.parse(source)
-    return ast.Module([], [])
+class Source:
+    """The text of a module of a package. It is parsed when needed, and counts as empty if it has errors."""
+
+    def __init__(self, text: bytes, package: str | None) -> None:
+        self.text, self._package = text, package
+
+    @cached_property
+    def tree(self) -> ast.Module:
+        """The syntax tree."""
+        with suppress(SyntaxError, ValueError), warnings.catch_warnings(action="ignore"):
+            return ast.parse(self.text)
+        return ast.Module([], [])
+
+    @cached_property
+    def imports(self) -> list[str]:
+        """The absolute names that it imports, each after its packages. "*" stands for a computed name."""
+        names = [name for _, name in list_imports(self.tree, self._package)]
+        for call in (node for node in ast.walk(self.tree) if isinstance(node, ast.Call)):
+            if getattr(call.func, "attr", getattr(call.func, "id", "")) in IMPORTING_CALLS:
+                argument = call.args[0].value if call.args and isinstance(call.args[0], ast.Constant) else None
+                names.append(argument if isinstance(argument, str) and not argument.startswith(".") else "*")
+        return list(dict.fromkeys(prefix for name in names for prefix in list_prefixes(name)))
+
+    @cached_property
+    def statements(self) -> list[Statement]:
+        """The statements whose results the module keeps."""
+        return list(_list_statements(self.tree, self._package))
 
 
 def list_imports(tree: ast.AST, package: str | None) -> Iterator[tuple[str, str]]:
@@ -55,22 +78,12 @@ def list_imports(tree: ast.AST, package: str | None) -> Iterator[tuple[str, str]
                 yield from ((alias.asname or alias.name, f"{base}.{alias.name}") for alias in node.names)
 
 
-def list_imported_names(tree: ast.Module, package: str | None) -> list[str]:
-    """Return the absolute names that a source imports, each after its packages. "*" stands for a computed name."""
-    names = [name for _, name in list_imports(tree, package)]
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Call) and getattr(node.func, "attr", getattr(node.func, "id", "")) in IMPORTING_CALLS:
-            argument = node.args[0].value if node.args and isinstance(node.args[0], ast.Constant) else None
-            names.append(argument if isinstance(argument, str) and not argument.startswith(".") else "*")
-    return list(dict.fromkeys(prefix for name in names for prefix in list_prefixes(name)))
-
-
 def list_prefixes(name: str) -> list[str]:
     """Return "a", "a.b" and "a.b.c" for "a.b.c"."""
     return list(accumulate(name.split("."), "{}.{}".format))
 
 
-def list_statements(block: ast.Module | ast.ClassDef, package: str | None, owner: str = "") -> Iterator[Statement]:
+def _list_statements(block: ast.Module | ast.ClassDef, package: str | None, owner: str = "") -> Iterator[Statement]:
     """Yield the statements of a module and of its classes, except those that only a script or a type checker runs."""
     body = [node for node in block.body if not _is_skipped(node)]
     counts = Counter(name for node in body for name in _list_assigned(node))
@@ -86,11 +99,14 @@ def list_statements(block: ast.Module | ast.ClassDef, package: str | None, owner
                 yield from (make(node, name, origin) for name, origin in list_imports(node, package))
             case ast.ClassDef(name):
                 yield Statement(_join(node.bases, node.decorator_list), owner)
-                yield from list_statements(node, package, f"{owner}.{name}".lstrip("."))
+                yield from _list_statements(node, package, f"{owner}.{name}".lstrip("."))
             case ast.FunctionDef(name) | ast.AsyncFunctionDef(name):
                 defaults = filter(None, (*node.args.defaults, *node.args.kw_defaults))
-                yield Statement(_join(list(defaults), node.decorator_list), owner)
+                if (head := _join(list(defaults), node.decorator_list)).elts:
+                    yield Statement(head, owner)
                 yield make(node, name)
+            case ast.Expr(ast.Constant()):  # a docstring
+                pass
             case _:
                 yield Statement(node, owner)
 
@@ -101,7 +117,7 @@ def keeps_results(function: Function) -> bool:
     return is_cached or any(isinstance(node, ast.Global) for node in ast.walk(function))
 
 
-def _join(values: list[ast.expr], decorators: list[ast.expr]) -> ast.expr:
+def _join(values: list[ast.expr], decorators: list[ast.expr]) -> ast.Tuple:
     """Return one expression for what the head of a definition evaluates and calls."""
     calls = [ast.Call(decorator, [], []) for decorator in decorators]
     return ast.fix_missing_locations(ast.Tuple([*values, *calls], ast.Load()))

@@ -3,10 +3,12 @@
 import importlib
 import os
 import py_compile
+import re
 import sqlite3
 import subprocess
 import sys
 import threading
+import time
 from contextlib import closing
 from pathlib import Path
 
@@ -17,14 +19,14 @@ from precede.checker.core.job_scope import job_scope
 from precede.checker.core.loading import load_model
 from precede.checker.core.loading.digest import model_digest
 from precede.checker.core.loading.named_files import run_file
+from precede.checker.imports.process import MAX_WRITING_SECONDS
 from precede.checker.live.model_transfer import pickle_model
+from precede.checker.output.viewer.statements import statement_texts
 from precede.checker.runtime import algorithms
 
 CLOCKS = (Path(__file__).parents[1] / "cases/edits/clocks.py").read_text()
 THRIFTY = CLOCKS.replace("dict(state)", "{k: n * (k == message.sender) for k, n in state.items()}")
 CHILD = "from counts import Clocks\nclass Mine(Clocks):\n    pass\n"
-ANEW = "importing {} anew, without any settings of yours, since your import of settings is older than settings.py"
-RELOAD = "call importlib.reload(settings) and set it again"
 
 
 @pytest.fixture
@@ -43,10 +45,32 @@ def write(files):
         Path(name).parent.mkdir(parents=True, exist_ok=True)
         Path(name).write_text(text)
         os.utime(name, (1e9, 1e9))
+    time.sleep(0.01)  # a tick of the file system's clock, so that an import is seen to come later
 
 
 def verdict(model, **options):
     return precede.check(model, sends=2, workers=1, **options).verdict
+
+
+def list_reloads(model, **options):
+    """Return the modules that the refusal of a check names."""
+    with pytest.raises(precede.PrecedeError, match=r"your import of \w+ may be older than") as refusal:
+        verdict(model, **options)
+    return re.findall(r"importlib\.reload\((\w+)\)", str(refusal.value))
+
+
+def follow_advice(model, **options):
+    """Reload the modules that the refusal of a check names, and return their names."""
+    names = list_reloads(model, **options)
+    for name in names:
+        importlib.reload(sys.modules[name])
+    return names
+
+
+@pytest.fixture(params=["source", "bytecode"])
+def bytecode(request, monkeypatch):
+    """Run a test with and without cached bytecode."""
+    monkeypatch.setattr(sys, "dont_write_bytecode", request.param == "source")
 
 
 def tuned(top="", inside="pass", strict="STRICT"):
@@ -117,12 +141,31 @@ def test_a_proof_is_about_the_present_text_of_an_imported_file(notebook):
     assert precede.prove("mine.py", property="CausalOrder").exit_code == 12
 
 
-def test_the_caller_keeps_its_import_and_its_class_is_checked_as_it_is(notebook):
-    write({"counts.py": CLOCKS, "mine.py": CHILD})
-    counts = importlib.import_module("counts")
-    write({"counts.py": THRIFTY})
-    assert (verdict("mine.py"), verdict(counts.Clocks)) == ("violated", "holds")
-    assert sys.modules["counts"] is counts
+@pytest.mark.every_change
+@pytest.mark.parametrize("edited", [THRIFTY, CLOCKS + "    size = 'small'"], ids=["method", "attribute"])
+def test_a_class_from_before_an_edit_is_refused_until_it_is_imported_again(notebook, bytecode, edited):
+    write({"counts.py": CLOCKS + "    size = 'large'" * (edited != THRIFTY), "mine.py": CHILD})
+    mine = importlib.import_module("mine")
+    old = mine.Mine
+    write({"counts.py": edited})
+    assert list_reloads("mine.py") == follow_advice(old) == ["counts", "mine"]
+    with pytest.raises(precede.PrecedeError, match="uses Clocks from before a reload of counts: import it"):
+        verdict(old)
+    assert verdict(mine.Mine) == verdict("mine.py") == ("violated" if edited == THRIFTY else "holds")
+
+
+@pytest.mark.every_change
+def test_a_property_from_before_an_edit_is_refused_for_a_built_in_model(notebook):
+    text = "import functools\n@functools.cache\ndef limit(): return 1\ndef rule(packet): return limit() == %d"
+    write({"settings.py": text % 1})
+    settings = importlib.import_module("settings")
+    old = settings.rule
+    assert verdict("rst", property=old) == "holds"
+    write({"settings.py": text % 0})
+    assert follow_advice("rst", property=old) == ["settings"]
+    with pytest.raises(precede.PrecedeError, match="uses rule from before a reload of settings"):
+        verdict("rst", property=old)
+    assert verdict("rst", property=settings.rule) == "violated"
 
 
 @pytest.mark.slow
@@ -183,10 +226,11 @@ def test_a_model_and_its_property_share_their_classes_or_are_refused(notebook):
     mixed = [(files[0], cell["plain"]), (cell["Clocks"], files[1])]
     assert [verdict(model, property=rule) for model, rule in (files, *mixed)] == ["violated"] * 3
     write({"kinds.py": KINDS.replace("return 1", "return 2")})
-    for model, rule in mixed:
-        with pytest.raises(precede.PrecedeError, match=r"(mine|rules)\.py: your import of kinds .*reload\(kinds\)"):
-            verdict(model, property=rule)
+    assert [list_reloads(model, property=rule)[0] for model, rule in mixed] == ["kinds"] * 2
+    assert follow_advice(files[0], property=files[1]) == ["kinds", "mine"]
     assert verdict(files[0], property=files[1]) == "violated"
+    with pytest.raises(precede.PrecedeError, match="uses Header from before a reload of kinds"):
+        verdict(files[0], property=cell["plain"])
 
 
 @pytest.mark.every_change
@@ -199,23 +243,40 @@ def test_a_value_that_the_caller_has_set_counts(notebook):
 
 
 @pytest.mark.every_change
-def test_an_edited_module_is_imported_anew_and_named_until_it_is_reloaded(notebook, caplog):
+@pytest.mark.parametrize("is_refused_first", [False, True])
+def test_a_reload_clears_an_edit_also_if_a_setting_follows_it(notebook, bytecode, is_refused_first):
     write({"settings.py": "STRICT = 1", "mine.py": tuned("import settings", strict="settings.STRICT")})
     settings = importlib.import_module("settings")
-    assert precede.check("mine.py", sends=2).import_notes == []
+    importlib.import_module("mine")
     settings.STRICT = 0
     write({"settings.py": "STRICT = True"})
-    result = precede.check("mine.py", sends=2)
-    assert result.holds and f"note: {ANEW.format('settings')}" in result
-    assert result.json["restrictions"] == [ANEW.format("settings")]
-    assert [message.split(": ")[-1] for message in caplog.messages] == [RELOAD]
+    assert not is_refused_first or list_reloads("mine.py") == ["settings"]
     importlib.reload(settings).STRICT = 0
-    result = precede.check("mine.py", sends=2)
-    assert (result.verdict, result.import_notes) == ("violated", [])
+    assert verdict("mine.py") == "violated"
 
 
 @pytest.mark.every_change
-@pytest.mark.parametrize("writes_bytecode", [False, True], ids=["source", "bytecode"])
+@pytest.mark.parametrize("is_replaced", [False, True], ids=["in-place", "replaced"])
+def test_an_edit_after_a_reload_is_refused(notebook, bytecode, is_replaced):
+    write({"settings.py": "STRICT = 1", "mine.py": tuned("import settings", strict="settings.STRICT")})
+    importlib.reload(importlib.import_module("settings"))
+    Path("new" if is_replaced else "settings.py").write_text("STRICT = 0")
+    if is_replaced:
+        os.replace("new", "settings.py")
+    assert follow_advice("mine.py") == ["settings"] and verdict("mine.py") == "violated"
+
+
+@pytest.mark.every_change
+def test_a_reload_that_has_failed_clears_nothing(notebook):
+    write({"mine.py": CLOCKS})
+    importlib.import_module("mine")
+    write({"mine.py": "1 / 0\n" + THRIFTY})
+    with pytest.raises(ZeroDivisionError):
+        follow_advice("mine.py")
+    assert list_reloads("mine.py") == ["mine"]
+
+
+@pytest.mark.every_change
 @pytest.mark.parametrize(
     ("before", "after"),
     [
@@ -226,14 +287,11 @@ def test_an_edited_module_is_imported_anew_and_named_until_it_is_reloaded(notebo
     ],
     ids=["constant", "function", "computed", "nested"],
 )
-def test_the_first_check_after_an_edit_is_about_the_file(notebook, monkeypatch, before, after, writes_bytecode):
-    monkeypatch.setattr(sys, "dont_write_bytecode", not writes_bytecode)
+def test_the_first_check_after_an_edit_is_refused_until_its_advice_is_followed(notebook, bytecode, before, after):
     write({"settings.py": before, "mine.py": IMPORTS["a name"][1]})
     importlib.import_module("mine")
     write({"settings.py": after})
-    result = precede.check("mine.py", sends=2)
-    (note,) = result.import_notes
-    assert (result.verdict, note.replace("may be", "is")) == ("violated", ANEW.format("settings, mine"))
+    assert follow_advice("mine.py") == ["settings", "mine"] and verdict("mine.py") == "violated"
 
 
 @pytest.mark.every_change
@@ -242,24 +300,75 @@ def test_the_first_check_after_an_edit_is_about_the_file(notebook, monkeypatch, 
     [
         "import os; STRICT = int(os.environ.get('LEVEL', 1))",
         "from os import getenv; STRICT = getenv('LEVEL', '1') == '1'",
+        "import os\ndef read(name): return int(os.getenv(f'LE{name}', 1))\nSTRICT = read('VEL')",
+        "import os\ndef read(name):\n text = os.getenv(f'LE{name}', 1)\n return int(text)\nSTRICT = read('VEL')",
+        "import os; COPY = os.environ.copy(); STRICT = int(COPY.get('level'.upper(), 1))",
+        "import os, click; APP = click.Group(); STRICT = int(os.getenv('LEVEL', 1))",
     ],
-    ids=["environ", "getenv"],
+    ids=["environ", "getenv", "helper", "long-helper", "copy", "library"],
 )
 def test_an_import_from_before_a_change_of_the_environment_is_outdated(notebook, monkeypatch, top):
     write({"mine.py": tuned(top)})
     mine = importlib.import_module("mine")
     monkeypatch.setenv("LEVEL", "0")
+    assert list_reloads(mine.Clocks) == follow_advice("mine.py") == ["mine"]
+    assert verdict("mine.py") == verdict(mine.Clocks) == "violated"
+    monkeypatch.setenv("LEVEL", "1")
+    assert follow_advice("mine.py") == ["mine"]
+    mine.STRICT = 0
     assert verdict("mine.py") == "violated"
-    passed = precede.check(mine.Clocks, sends=2)
-    assert passed.holds and "your import of mine, which may be older than the environment variable LEVEL" in passed
+
+
+@pytest.mark.parametrize(
+    "top",
+    [
+        "import os\ndef read(name): return int(os.getenv(f'LE{name}', 1))\nSTRICT = read('VEL')",
+        "import os; os.environ['LEVEL'] = '00'; STRICT = sum([int(os.environ['LEVEL'])])",
+    ],
+    ids=["helper", "own"],
+)
+def test_a_variable_that_was_set_before_it_was_read_is_no_change(notebook, monkeypatch, top):
+    write({"mine.py": tuned(top)})
+    monkeypatch.setenv("LEVEL", "0")
+    importlib.import_module("mine")
+    assert verdict("mine.py") == "violated"
 
 
 @pytest.mark.every_change
 def test_a_setting_counts_although_its_default_comes_from_the_environment(notebook, monkeypatch):
     write({"mine.py": tuned("import os; STRICT = int(os.environ.get('LEVEL', 1))")})
-    monkeypatch.setenv("LEVEL", "01")
     mine = importlib.import_module("mine")
     assert [verdict("mine.py") for mine.STRICT in (0, 1, 0)] == ["violated", "holds", "violated"]
+    monkeypatch.setenv("LEVEL", "01")
+    importlib.reload(mine).STRICT = 0
+    assert verdict("mine.py") == "violated"
+
+
+@pytest.mark.every_change
+@pytest.mark.parametrize("is_checked_first", [False, True])
+@pytest.mark.parametrize("change", ["write", "folder"])
+def test_an_import_from_before_a_change_of_its_data_is_refused(notebook, bytecode, change, is_checked_first):
+    write({"level": "1", "other/level": "0", "mine.py": tuned("STRICT = int(open('level').read())")})
+    mine = importlib.import_module("mine")
+    assert not is_checked_first or verdict(mine.__file__) == "holds"
+    if change == "write":
+        write({"level": "0"})
+    else:
+        os.chdir("other")
+    assert list_reloads(mine.Clocks) == follow_advice(mine.__file__) == ["mine"]
+    assert verdict(mine.__file__) == "violated"
+    Path("level").write_text("1")
+    importlib.reload(mine)
+    assert verdict(mine.Clocks) == "holds"
+
+
+def test_another_folder_is_no_change_for_data_beside_the_module(notebook):
+    top = "import pathlib; STRICT = int((pathlib.Path(__file__).parent / 'level').read_text())"
+    write({"level": "1", "other/level": "0", "mine.py": tuned(top)})
+    mine = importlib.import_module("mine")
+    assert verdict(mine.Clocks) == "holds"
+    os.chdir("other")
+    assert verdict(mine.Clocks) == "holds"
 
 
 @pytest.mark.every_change
@@ -274,14 +383,22 @@ def test_a_setting_counts_although_its_default_comes_from_the_environment(notebo
     ],
     ids=["attribute", "derived", "function", "star", "try"],
 )
-def test_each_result_says_that_an_import_has_copied_a_value_before_it_was_set(notebook, top):
+def test_an_import_that_has_copied_a_value_before_it_was_set_is_refused(notebook, top):
     write({"settings.py": "STRICT = 1\ndef get(): return STRICT", "mine.py": tuned(top)})
     mine = importlib.import_module("mine")
-    assert "your setting" not in precede.check("mine.py", sends=2)
+    assert verdict("mine.py") == "holds"
     sys.modules["settings"].STRICT = 0
-    note = "note: taking your import of mine, which may be older than your setting of settings.STRICT"
-    for result in (precede.check("mine.py", sends=2), precede.check(mine.Clocks, sends=2), precede.simulate("mine.py")):
-        assert note in str(result)
+    assert list_reloads(mine.Clocks) == follow_advice("mine.py") == ["mine"]
+    assert verdict("mine.py") == "violated"
+
+
+def test_a_counter_or_a_registry_that_an_import_has_used_may_change(notebook):
+    text = "CALLS, SEEN = 0, []\ndef note():\n global CALLS\n CALLS += 1\n SEEN.append(CALLS)\n return 1"
+    write({"settings.py": text, "mine.py": tuned("import settings; STRICT = settings.note()")})
+    mine = importlib.import_module("mine")
+    assert verdict("mine.py") == "holds"
+    mine.settings.note()
+    assert verdict("mine.py") == "holds"
 
 
 @pytest.mark.every_change
@@ -299,34 +416,23 @@ ONLY_ONCE = "import json, sys\nassert not hasattr(json, 'mark')\njson.mark = STR
 def test_a_module_that_runs_only_once_is_taken_from_the_last_job_while_its_inputs_last(notebook, request):
     request.addfinalizer(lambda: delattr(sys.modules["json"], "mark"))
     write({"settings.py": ONLY_ONCE, "level": "1", "mine.py": IMPORTS["a name"][1]})
-    assert precede.check("mine.py", sends=2).import_notes == []
+    assert verdict("mine.py") == "holds"
     write({"mine.py": tuned("from settings import STRICT", strict="not STRICT")})
-    result = precede.check("mine.py", sends=2)
-    assert result.verdict == "violated" and "taking settings from an earlier job" in result
+    assert verdict("mine.py") == "violated"
     write({"level": "0"})
     with pytest.raises(precede.PrecedeError, match="AssertionError"):
         verdict("mine.py")
 
 
 @pytest.mark.every_change
-def test_a_computed_value_from_the_environment_gets_a_note_and_is_renewed_after_a_seen_change(notebook, monkeypatch):
-    write({"mine.py": tuned("import os\ndef read(name): return int(os.environ[name])\nSTRICT = read('LEVEL')")})
-    monkeypatch.setenv("LEVEL", "1")
-    importlib.import_module("mine").STRICT = 0
-    result = precede.check("mine.py", sends=2)
-    assert result.verdict == "violated" and "which may be older than the environment variable LEVEL" in result
-    monkeypatch.setenv("LEVEL", "01")
-    assert verdict("mine.py") == "holds"
-
-
-@pytest.mark.every_change
-def test_an_edit_gets_a_note_if_another_process_has_cached_its_bytecode(notebook, monkeypatch):
+def test_an_edit_is_refused_although_another_process_has_cached_its_bytecode(notebook, monkeypatch):
     monkeypatch.setattr(sys, "dont_write_bytecode", False)
-    write({"settings.py": "STRICT = sum([1])", "mine.py": IMPORTS["a name"][1]})
+    write({"settings.py": "STRICT = 1", "mine.py": IMPORTS["a name"][1]})
     importlib.import_module("mine")
-    write({"settings.py": "STRICT = sum([0])"})
+    time.sleep(2 * MAX_WRITING_SECONDS)
+    write({"settings.py": "STRICT = 0"})
     py_compile.compile("settings.py")
-    assert "your import of settings, which may be older than settings.py" in precede.check("mine.py", sends=2)
+    assert list_reloads("mine.py") == ["settings", "mine"]
 
 
 def test_a_module_that_creates_its_tables_is_not_run_again(notebook):
@@ -378,7 +484,7 @@ def test_an_edit_counts_although_no_difference_is_seen_in_memory(notebook, text,
     importlib.import_module("settings")
     assert verdict("mine.py") == "holds"
     write({"settings.py": text.replace(old, new)})
-    assert verdict("mine.py") == "violated"
+    assert follow_advice("mine.py") == ["settings"] and verdict("mine.py") == "violated"
 
 
 @pytest.mark.every_change
@@ -422,6 +528,27 @@ def test_a_job_does_not_undo_what_another_thread_assigns(notebook):
     assert (settings.TICKS, settings.QUEUE, settings.STRICT) == (1, ["order"], 0)
 
 
+@pytest.mark.every_change
+def test_a_copy_of_a_constant_that_was_edited_and_replaced_in_place_is_refused(notebook):
+    write({"settings.py": "STRICT = 1", "mine.py": IMPORTS["a name"][1]})
+    mine = importlib.import_module("mine")
+    assert verdict(mine.Clocks) == "holds"
+    write({"settings.py": "STRICT = 0"})
+    sys.modules["settings"].STRICT = 0  # as by %autoreload
+    assert follow_advice(mine.Clocks) == ["mine"] and verdict(mine.Clocks) == "violated"
+
+
+@pytest.mark.every_change
+def test_a_change_of_an_unrelated_input_drops_no_setting(notebook, monkeypatch):
+    text = "import os\nTABLE = {}\nLOG_LEVEL = os.getenv('LOG_LEVEL')"
+    write({"settings.py": text, "mine.py": tuned("import settings", strict="settings.TABLE.get('strict', 1)")})
+    importlib.import_module("settings").TABLE["strict"] = 0
+    monkeypatch.setenv("LOG_LEVEL", "DEBUG")
+    assert list_reloads("mine.py") == ["settings"]
+    monkeypatch.delenv("LOG_LEVEL")
+    assert verdict("mine.py") == "violated"
+
+
 def test_a_setting_counts_after_a_constant_was_edited_and_replaced_in_place(notebook):
     write({"settings.py": "STRICT = 1", "mine.py": tuned("import settings", strict="settings.STRICT")})
     settings = importlib.import_module("settings")
@@ -430,34 +557,25 @@ def test_a_setting_counts_after_a_constant_was_edited_and_replaced_in_place(note
     assert [verdict("mine.py") for settings.STRICT in (0, 1)] == ["violated", "holds"]  # the first is %autoreload's
 
 
-def test_a_module_that_calls_a_library_is_not_run_again_for_the_environment(notebook, monkeypatch):
-    text = "import os, click\nAPP = click.Group()\nSTRICT = int(os.getenv('LEVEL', 1))"
-    write({"settings.py": text, "mine.py": IMPORTS["a name"][1]})
-    importlib.import_module("settings")
-    monkeypatch.setenv("LEVEL", "0")
-    note = "taking your import of settings, which may be older than the environment variable LEVEL"
-    assert note in precede.check("mine.py", sends=2).import_notes
-
-
-def test_a_module_that_writes_a_file_is_not_run_again_for_its_data(notebook, caplog):
+@pytest.mark.every_change
+@pytest.mark.parametrize("changed", ["level", "settings.py"])
+def test_a_module_that_writes_a_file_is_not_run_again(notebook, changed):
     text = "STRICT = int(open('level').read())\nLOG = open('log', 'w')"
     write({"settings.py": text, "level": "1", "mine.py": IMPORTS["a name"][1]})
     with importlib.import_module("settings").LOG as log:
         log.write("kept")
-    write({"level": "0"})
-    assert "your import of settings, which may be older than level" in precede.check("mine.py", sends=2)
-    assert Path("log").read_text() == "kept" and len(caplog.messages) == 1
+    write({changed: "0" if changed == "level" else text + "\nSTRICT = 0"})
+    assert list_reloads("mine.py") == ["settings"] and Path("log").read_text() == "kept"
 
 
 @pytest.mark.every_change
-def test_a_setting_that_python_does_not_pass_on_gets_a_note(notebook, caplog):
+def test_a_setting_that_python_does_not_pass_on_is_refused_until_the_copy_has_it(notebook):
     write({"settings.py": "STRICT = 1", "mine.py": tuned("from settings import STRICT")})
     mine = importlib.import_module("mine")
     sys.modules["settings"].STRICT = 0
-    assert verdict("mine.py") == verdict(mine.Clocks) == "holds"
+    assert list_reloads("mine.py") == ["mine"]
     mine.STRICT = 0
     assert verdict("mine.py") == "violated"
-    assert [message.split(": ")[-1] for message in caplog.messages] == ["set mine.STRICT too"]
 
 
 @pytest.mark.every_change
@@ -527,10 +645,6 @@ def test_what_a_file_assigns_in_another_module_does_not_outlive_it(notebook, pla
     write({"mine.py": strict, "lax.py": lax})
     importlib.import_module("settings")
     assert [verdict("mine.py"), verdict("lax.py")] == ["holds", "violated"]
-    importlib.import_module("mine")
-    write({"mine.py": lax})
-    with pytest.raises(precede.PrecedeError, match="has assigned in settings"):
-        verdict("mine.py")
 
 
 @pytest.mark.every_change
@@ -542,7 +656,7 @@ def test_an_edit_counts_after_the_caller_has_unloaded_the_module(notebook, impor
     del sys.modules["settings"]
     if imports_again:
         importlib.import_module("settings")
-    assert verdict("mine.py") == "violated"
+    assert follow_advice("mine.py") == ["mine"] and verdict("mine.py") == "violated"
 
 
 def test_a_reload_that_reads_the_environment_reaches_the_importers(notebook, monkeypatch):
@@ -550,12 +664,30 @@ def test_a_reload_that_reads_the_environment_reaches_the_importers(notebook, mon
     importlib.import_module("mine")
     monkeypatch.setenv("LAX", "1")
     importlib.reload(sys.modules["settings"])
-    assert verdict("mine.py") == "violated"
+    assert follow_advice("mine.py") == ["mine"] and verdict("mine.py") == "violated"
+
+
+@pytest.mark.slow
+def test_a_file_may_declare_its_encoding(notebook):
+    text = "# coding: latin-1" + tuned("\nSTRICT = ord('\xe9') == 0xE9", inside="len(state)  # s1\n        pass")
+    Path("mine.py").write_bytes(text.encode("latin-1"))
+    assert verdict("mine.py") == "holds"
+    assert statement_texts(load_model("mine.py").model)
+    assert precede.ablate("mine.py", sends=2).json["labels"]
 
 
 def test_a_script_in_a_package_gets_its_neighbour(notebook):
     write({"counts.py": CLOCKS, "v2/__init__.py": "", "v2/counts.py": THRIFTY, "v2/mine.py": CHILD})
     assert verdict("v2/mine.py") == "violated"
+
+
+def test_a_node_refuses_the_callers_import_of_its_edited_file(notebook):
+    write({"mine.py": CLOCKS})
+    mine = importlib.import_module("mine")
+    write({"mine.py": THRIFTY})
+    with pytest.raises(precede.PrecedeError, match=r"importlib\.reload\(mine\)"):
+        algorithms.load_model("mine.py:Clocks")
+    assert importlib.reload(mine).Clocks is type(algorithms.load_model("mine.py:Clocks"))
 
 
 def test_a_node_keeps_what_its_file_assigns(notebook):

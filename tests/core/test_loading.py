@@ -223,7 +223,10 @@ def test_an_invalid_file_gets_a_specific_one_line_error(case: str, tmp_path: Pat
 def test_a_binary_file_or_a_folder_is_refused(tmp_path: Path) -> None:
     path = tmp_path / "binary.py"
     path.write_bytes(b"\xff\xfe\x00")
-    with pytest.raises(SpecificationError, match=r"is not a Python file in UTF-8"):
+    with pytest.raises(SpecificationError, match=r"is not a Python file: .*missing encoding declaration"):
+        load_model(f"{path}:A")
+    path.write_bytes(b"\n\n\xff")
+    with pytest.raises(SpecificationError, match=r"is not a Python file in UTF-8: byte 2"):
         load_model(f"{path}:A")
     path.write_bytes(b"x = 1\x00")
     with pytest.raises(SpecificationError, match=r"null bytes"):

@@ -21,7 +21,7 @@ from precede.checker.runtime.codec import Codec
 from precede.checker.runtime.model_code import ModelCode
 from precede.checker.runtime.step_records import _write_canonically
 from precede.checker.spark.session import _silence_loggers
-from precede.checker.support.errors import ModelError, SpecificationError
+from precede.checker.support.errors import ModelError, SpecificationError, UsageError
 from precede.checker.tlc.codegen.source.algorithm import translate_model
 from precede.models.introspection import FROZEN_DICT
 
@@ -179,6 +179,11 @@ def test_an_edit_behind_a_lazy_import_of_the_caller_is_followed(is_used):
     assert not is_used or module.caught_up({}, None)
     assert check("lazily.py:Right", sends=2).holds
     edit("rules", "all(", "any(")
+    if is_used:  # then the caller has imported it
+        with pytest.raises(UsageError, match=r"importlib\.reload\(rules\), then importlib\.reload\(lazily\)"):
+            check("lazily.py:Right", sends=2)
+        importlib.reload(sys.modules["rules"])
+        importlib.reload(module)
     assert check("lazily.py:Right", sends=2).exit_code == 12
 
 
@@ -186,8 +191,8 @@ def test_an_edit_behind_a_lazy_import_of_the_caller_is_followed(is_used):
 def test_a_setting_of_a_lazily_imported_name_is_not_dropped_in_silence():
     importlib.import_module("lazily").caught_up = lambda state, packet: True
     edit("lazily", "before", "stamp")
-    result = check("lazily.py:Right", sends=2)
-    assert result.holds and "importing lazily anew, without any settings of yours" in result
+    with pytest.raises(UsageError, match=r"importlib\.reload\(lazily\)"):
+        check("lazily.py:Right", sends=2)
 
 
 @pytest.mark.parametrize("kind", ["types.MappingProxyType", pytest.param("frozendict", marks=since(15))])

@@ -35,7 +35,7 @@ from ..property_records import SYNONYMS
 from .inherited_steps import InheritedStep
 from .labels import ModuleLabels, instrument
 from .model_options import select_readings, select_settings
-from .named_files import attach_scope, find_scope, note_older_imports, run_file
+from .named_files import attach_scope, find_scope, require_current_code, run_file
 from .prints import redirect_stdout_to_stderr, user_code_lock
 from .suggestions import suggest_model
 from .user_code import execute_module, format_exception, format_names, raise_if_stop
@@ -93,6 +93,8 @@ def load_model(
     reading) or SpecificationError (the object is not a model). `companions` are the caller's functions that will
     be given the model's values.
     """
+    for companion in companions:
+        require_current_code(companion)
     if isinstance(spec, ExternalProgram):
         if readings or settings:
             raise UsageError("--reading and --set are for models: a program takes its options in its own command")
@@ -149,7 +151,7 @@ def _load_object(model: type[Model] | Model, readings: Sequence[str], settings: 
         raise UsageError(_not_a_model_message(cls.__name__))
     name = _class_spec(cls)
     if not find_scope(model):
-        note_older_imports(model)
+        require_current_code(model)
     _check_class(cls, name)
     if not isinstance(model, type):
         if readings or settings:
@@ -193,7 +195,8 @@ def _instrument_module(origin: ModuleType) -> tuple[ModuleType, ModuleLabels | N
         if key not in _instrumented_modules:
             code, labels = instrument(source, origin.__file__ or origin.__name__)
             name = f"{origin.__name__}__counted"
-            _instrumented_modules[key] = execute_module(code, labels, name, origin.__file__, origin.__package__), labels
+            package = origin.__spec__.parent if origin.__spec__ else None
+            _instrumented_modules[key] = execute_module(code, labels, name, origin.__file__, package), labels
         return _instrumented_modules[key]
 
 

@@ -9,15 +9,17 @@ import traceback
 import weakref
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
+from importlib.util import decode_source
 from pathlib import Path
-from types import CodeType, ModuleType
+from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
+from precede.checker.imports.dependencies import list_closure
 from precede.checker.imports.files import import_file
 from precede.checker.imports.namespaces import get_home_name, is_class, read_namespace
-from precede.checker.imports.outdated import note_assumptions
+from precede.checker.imports.outdated import find_successor, is_superseded, require_current
 from precede.checker.imports.places import belongs_to_user
-from precede.checker.imports.records import RECORDS, seems_imported_as_created
+from precede.checker.imports.records import RECORDS, read_source
 from precede.checker.imports.scope import OutdatedModule, Scope, compile_source, job_scopes, switch_scope
 from precede.checker.support.errors import SpecificationError, UsageError
 from precede.checker.support.hooks import before_first_file
@@ -60,14 +62,14 @@ def run_file(path: Path, companions: Sequence[object] = ()) -> UserFile:
     `companions` exchange values with its code: the model for the file of a property, and the functions that were given
     as properties for the file of a model.
     """
-    seems_imported_as_created(path.resolve())  # reading the file destroys the evidence, so it is taken now
     _require_python(path)
     while before_first_file:  # the command line has left callbacks here, to run once before any user code
         before_first_file.pop()(path)
     file, scopes = path.resolve(), job_scopes.get()
     beside = (scope for scope in scopes or () if _find_folder(scope) == file.parent)
     scope = next(filter(None, (*map(find_scope, companions), *beside)), None) or Scope()
-    scope.passed += _list_identities([companion for companion in companions if not find_scope(companion)])
+    passed = _list_identities([companion for companion in companions if not find_scope(companion)])
+    scope.has_companions |= bool(passed)
     scope.compilers[file] = str(path), _compile_with_marks
     with redirect_stdout_to_stderr():
         _remove_probes()
@@ -80,6 +82,9 @@ def run_file(path: Path, companions: Sequence[object] = ()) -> UserFile:
             raise SpecificationError(_explain_failure(path, error)) from None
         with scope:
             labels = _find_labels(module, scope)
+            for cls in filter(is_class, passed):  # even an unchanged class is not the one that the file's code uses
+                if sys.modules.get(cls.__module__) in scope.modules.values() and find_successor(cls) is not None:
+                    raise _refuse_superseded(cls)
         if scopes is not None:
             scopes.append(scope)
             switch_scope(scope)
@@ -94,15 +99,16 @@ def _find_folder(scope: Scope) -> Path | None:
 
 def _require_python(path: Path) -> None:
     try:
-        instrument(path.read_bytes().decode("utf-8-sig"), str(path))
+        instrument(decode_source(read_source(path.resolve()) or path.read_bytes()), str(path))
     except OSError as error:
         advice = f"did you mean {path}.py?" if os.path.isfile(f"{path}.py") else "give path/to/file.py:Name"
         raise UsageError(f"cannot read {str(path)!r}: {error.strerror}; {advice}") from None
     except UnicodeDecodeError as error:
-        raise SpecificationError(f"{path} is not a Python file in UTF-8: byte {error.start} is wrong") from None
-    except SyntaxError as error:
-        raise SpecificationError(f"{path}, line {error.lineno}: {format_exception(error)}") from None
-    except (ValueError, RecursionError, MemoryError) as error:
+        encoding = error.encoding.upper()
+        raise SpecificationError(f"{path} is not a Python file in {encoding}: byte {error.start} is wrong") from None
+    except (SyntaxError, LookupError, ValueError, RecursionError, MemoryError) as error:
+        if isinstance(error, SyntaxError) and error.lineno:
+            raise SpecificationError(f"{path}, line {error.lineno}: {format_exception(error)}") from None
         raise SpecificationError(f"{path} is not a Python file: {format_exception(error)}") from None
 
 
@@ -144,17 +150,28 @@ def list_used_modules(model: object) -> list[ModuleType]:
     return [sys.modules[name] for name in sorted(names) if name in sys.modules]
 
 
-def note_older_imports(model: object) -> None:
-    """Say in the result if a model that the caller has passed may rest on an import from before a change."""
-    modules = filter(belongs_to_user, list_used_modules(model))
+def require_current_code(passed: object) -> None:
+    """Raise UsageError if a model or a function that the caller has passed is from an outdated import."""
+    modules = filter(belongs_to_user, list_used_modules(passed))
     # A script or a test imports more than the model needs.
     used = [one for one in modules if get_home_name(one) != "__main__" and "@pytest_ar" not in read_namespace(one)]
     with user_code_lock:
-        note_assumptions(used)
+        try:
+            require_current(list_closure(used))
+        except OutdatedModule as refusal:
+            raise UsageError(str(refusal)) from None
+        for value in (*(passed if is_class(passed) else type(passed)).__mro__, passed, *_UserCode([passed]).values):
+            if (is_class(value) or type(value) is FunctionType) and is_superseded(value):
+                raise _refuse_superseded(value)
+
+
+def _refuse_superseded(value: Any) -> UsageError:
+    name, home = value.__qualname__, get_home_name(value)
+    return UsageError(f"what you passed uses {name} from before a reload of {home}: import it from {home} again")
 
 
 def _compile_with_marks(source: bytes, module: ModuleType) -> CodeType:
-    code, labels = instrument(source.decode("utf-8-sig"), module.__file__ or "")
+    code, labels = instrument(decode_source(source), module.__file__ or "")
     vars(module).update(labels.namespace())
     return code
 
@@ -162,7 +179,7 @@ def _compile_with_marks(source: bytes, module: ModuleType) -> CodeType:
 def _find_labels(module: ModuleType, scope: Scope) -> ModuleLabels:
     """Return the labels of a module. If it was imported without them, its functions get them within the scope."""
     source, namespace = RECORDS[module].source, vars(module)
-    marked, labels = instrument(source.decode("utf-8-sig"), module.__file__ or "")
+    marked, labels = instrument(decode_source(source), module.__file__ or "")
     if "__marks__" in namespace or not labels.statements:
         return replace(labels, marks=namespace.get("__marks__", labels.marks))
     versions = dict(zip(nested_code(compile_source(source, module)), nested_code(marked), strict=True))

@@ -35,7 +35,7 @@ def execute_module(
         names = (name if number == 1 else f"{name}_{number}" for number in count(1))
         module = ModuleType(next(free for free in names if free not in sys.modules))
         module.__file__ = file
-        module.__package__ = package
+        module.__package__ = package  # deprecated, but the user's code and cloudpickle may still read it
         # Since Python 3.15, formatting a traceback warns of a module without a loader in its spec. The spec has no
         # location, because the module cannot be imported by this name.
         spec_name = module.__name__

@@ -34,7 +34,7 @@ def render_in_notebook(value: Checked | JobResult | Result | Trace | TlaTrace) -
         return trace_html(value)
     if isinstance(value, Result):
         return result_html(value)
-    if isinstance(value, JobResult) or value.import_notes or (value.json.get("beyond") or {}).get("failure"):
+    if isinstance(value, JobResult) or (value.json.get("beyond") or {}).get("failure"):
         return report_html(value)
     if "possible" in value.json:
         return report_html(value)

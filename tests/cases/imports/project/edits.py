@@ -1,5 +1,7 @@
 """Twenty edits, after each of which an IPython session must answer as a new process in a new folder does.
 
+The session reloads the modules that a refusal names.
+
 `python edits.py AUTORELOAD JOB...` changes the files, and writes the answers of each round to rounds.json.
 AUTORELOAD is the argument of %autoreload.
 """
@@ -65,6 +67,7 @@ for number, (file, old, new, more) in enumerate(EDITS, 1):
     edit(file, old, new)
     names = [name for name in f"check property explore audit replay {more}".split() if name in wanted]
     fresh = json.loads(run("jobs.py", f"fresh{number}", *names))
+    cell("jobs.follow_advice()")
     named = cell(f"answer = jobs.answers({names}, 'used{number}')")
     mixed = cell("answer = jobs.answers(['mixed'], '', test=lambda packet: packet.control.kind != Kind.LATER)")
     rounds.append({"fresh": fresh, "named": named, **mixed})

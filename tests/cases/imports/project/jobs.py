@@ -1,10 +1,23 @@
 """The jobs that are repeated after each edit. `python jobs.py OUT check prove` gives the answers of a new process."""
+import importlib
 import json
+import re
 import sys
 
 import precede
 
 MODEL = "src/causal/model.py:Clocks"
+
+
+def follow_advice():
+    try:
+        precede.check(MODEL, sends=1)
+    except precede.PrecedeError as error:
+        for name in re.findall(r"importlib\.reload\((.+?)\)", str(error)):
+            try:
+                importlib.reload(sys.modules[name])
+            except (SyntaxError, ImportError, OSError):
+                break
 
 
 def answers(names, out, model=MODEL, test=None):
