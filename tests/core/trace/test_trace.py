@@ -94,7 +94,8 @@ def test_the_same_run_gives_the_same_bytes_under_every_hash_seed(tmp_path):
         "import sys; sys.path.insert(0, sys.argv[1])\n"
         "from tests.common.fixtures.schedules import random_trace\n"
         "from precede.checker.core.bounds import Bounds\n"
-        "from precede.checker.core.trace import write_trace; from precede.checker.render import draw_diagram\n"
+        "from precede.checker.core.trace import write_trace\n"
+        "from precede.checker.render.renderer import draw_diagram\n"
         "t = random_trace('ks', Bounds(4, 6), 25); write_trace(t, sys.argv[2]); print(draw_diagram(t))"
     )
     found = []
