@@ -19,8 +19,6 @@ import pytest
 from precede.checker.cli import run
 from precede.checker.spark.cluster_diagnostics import summarise_spark_error
 from precede.checker.spark.explore.folder import ExplorationFolder, read_level_records, read_problem
-from precede.checker.spark.explore.level_checks import verify_levels
-from precede.checker.spark.explore.old_levels import has_lost_states
 from precede.checker.spark.storage import parse_storage_path
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from tests.common.support.platforms import needs_posix
@@ -130,23 +128,6 @@ def test_a_folder_of_a_newer_format_is_reported_as_such(stopped: Path, file: str
     update_json(stopped / file, format="another")
     with pytest.raises(EnvironmentProblem, match="not a file that `precede explore` wrote"):
         read(stopped)
-
-
-def test_levels_that_an_earlier_version_wrote_whole_are_kept(stopped: Path) -> None:
-    folder, records = ExplorationFolder(stopped), read_level_records(stopped)
-    assert [record.written for record in records] == [None] * 3
-    assert [record.states for record in verify_levels(folder, records, graded=True)] == [1, 2, 5]
-    assert [record.written for record in read_level_records(stopped)] == [1, 2, 5]
-
-
-def test_only_the_levels_before_lost_states_are_kept(tmp_path: Path) -> None:
-    out = shutil.copytree(STORED / "lost-states", tmp_path / "out")
-    lost = read_level_records(out)[1]
-    assert (lost.states, lost.transitions) == (0, 9)
-    assert all(has_lost_states(out / "states" / "level=1", lost, graded) for graded in (True, False, None))
-    assert len(verify_levels(ExplorationFolder(out), read_level_records(out), graded=False)) == 1
-    assert not (out / "steps" / "level=0").exists()
-    assert len(read_level_records(out)) == 1
 
 
 @needs_posix

@@ -26,6 +26,7 @@ from precede.checker.spark.explore import shuffle
 from precede.checker.spark.explore.exploration import explore_on_spark
 from precede.checker.spark.explore.folder import read_level_records
 from precede.checker.spark.explore.queries import collect_table, first_rows, read_verified_levels, register_views
+from precede.checker.spark.explore.resuming import OLD_LEVELS_NOTE
 from precede.checker.support.errors import EnvironmentProblem
 from tests.common.oracles.spark_comparison import comparable_fields
 
@@ -77,16 +78,15 @@ def test_a_level_whose_states_an_earlier_version_lost_is_done_again(tmp_path: Pa
         read_verified_levels(out)
     result = on_spark(None, out)
     assert comparable_fields(result) == comparable_fields(in_memory())
-    assert any("states of level 1 were lost" in note for note in result.notes)
-    assert not any("were lost" in note for note in on_spark(None, out).notes)
+    assert OLD_LEVELS_NOTE in result.notes and OLD_LEVELS_NOTE not in on_spark(None, out).notes
 
 
-def test_an_exploration_stopped_by_an_earlier_version_resumes(tmp_path: Path) -> None:
+def test_an_exploration_stopped_by_an_earlier_version_is_finished(tmp_path: Path) -> None:
     out = shutil.copytree(STORED / "stopped", tmp_path / "out")
     assert query_with_duckdb(out, "SELECT count(*) AS n FROM states", 1, 2**30).to_pylist() == [{"n": 8}]
     bounds = Bounds(processes=2, sends=2, dests="unicast")
     result = on_spark(None, out, bounds=bounds, name="Integrity")
-    assert "resumed at level 2; the seconds are those since then" in result.notes
+    assert OLD_LEVELS_NOTE in result.notes
     assert comparable_fields(result) == comparable_fields(in_memory(bounds=bounds, name="Integrity"))
 
 
@@ -97,7 +97,7 @@ def test_a_level_that_an_earlier_version_wrote_in_part_is_done_again(tmp_path: P
     shutil.copytree(STORED / "stopped", out)
     lose_half(out, 2)
     result = on_spark(None, out, bounds=bounds, name="Integrity")
-    assert any("states of level 2 were lost" in note for note in result.notes)
+    assert OLD_LEVELS_NOTE in result.notes
     assert comparable_fields(result) == comparable_fields(in_memory(bounds=bounds, name="Integrity"))
 
 

@@ -1,15 +1,13 @@
 """The entry point of `precede explore`: run one exploration on Spark, from the verification problem to its `Result`.
 
 `explore_on_spark` opens the folder, restores the levels that it already has, runs `SparkSearch` (read `search` for the
-algorithm), and turns the violations found into verdicts with counterexamples. An *old* level was written by an earlier
-release with known defects; `old_levels` says whether it can be resumed.
+algorithm), and turns the violations found into verdicts with counterexamples.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager, ExitStack
-from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -44,14 +42,8 @@ from .fingerprints import collision_probability, fingerprint_states
 from .folder import LevelRecord, read_level_records
 from .jobs import SPARK_SETTINGS, Jobs
 from .journal import DAMAGED_MESSAGE, check_batch, check_reached, read_journal
-from .level_checks import verify_levels
+from .level_checks import check_unchanged
 from .level_tasks import MAX_DRIVER_STATES, Cluster
-from .old_levels import (
-    OLD_LABELS_NOTE,
-    find_last_old_level,
-    has_wrong_labels,
-    require_same_faults,
-)
 from .paths import StoredState
 from .resuming import Resumption
 from .search import SparkSearch
@@ -64,7 +56,6 @@ if TYPE_CHECKING:
 MAX_CYCLE_SEARCH_STATES = 5_000_000
 """The most states in which to search for fair cycles; that search runs in the driver's memory."""
 
-LOST_LEVEL_NOTE = "{}: states of level {} were lost when it was written, so the search went on from the level before"
 COLLISION_NOTE = "states are told apart by 128-bit names (hashes); the probability of a collision is below {:.1g}"
 MEMORY_NOTE = "peak memory is that of the driver's Python process"
 SPARK_NOTE = "Spark was started for this search"
@@ -117,16 +108,14 @@ def explore_on_spark(
         try:
             space = StateSpace(calls, bounds, scenario, judge_facts=MINIMALITY.name in checked)
             stored = read_level_records(folder.path)
-            intact = verify_levels(folder, stored, space.graded)
-            last_old_level = find_last_old_level(folder.path, len(intact))
-            has_old_labels = last_old_level > 0 and has_wrong_labels(space)
+            check_unchanged(folder, stored)
             jobs = Jobs(lambda: spark_cleanup.enter_context(open_session()), watch, on_waiting)
             cluster = Cluster(jobs, max_driver_states, writes_small_levels=is_local)
             monitor = PropertyMonitor(Decoder(space), checked)
             search = SparkSearch(monitor, watch, folder, cluster, bits=bits, to_the_end=to_the_end)
             search.on_progress, jobs.on_tick = on_progress, search.report_progress
             search.check_initial_state()
-            if _restore_levels(search, intact, last_old_level):
+            if _restore_levels(search, stored):
                 search.run()
         except Aborted:
             raise CallDoesNotReturn(f"{calls.loaded.name}: a call does not return") from None
@@ -134,23 +123,19 @@ def explore_on_spark(
         search.raise_failure()
         results = _decide_properties(search, properties, bits)
         resumption.has_result = search.complete or search.is_decided
-    notes = [LOST_LEVEL_NOTE.format(out, len(intact))] if len(intact) < len(stored) else []
-    notes += [*resumption.notes, COLLISION_NOTE.format(collision_probability(search.states)), MEMORY_NOTE]
+    notes = [*resumption.notes, COLLISION_NOTE.format(collision_probability(search.states)), MEMORY_NOTE]
     notes.append(SPARK_NOTE if jobs.is_started else NO_SPARK_NOTE)
-    if len(intact) > 1:
-        notes.append(RESUMED_NOTE.format(len(intact) - 1))
-    result = _build_result(search, properties, results, notes)
-    return replace(result, labels=None, notes=(*result.notes, OLD_LABELS_NOTE)) if has_old_labels else result
+    if len(stored) > 1:
+        notes.append(RESUMED_NOTE.format(len(stored) - 1))
+    return _build_result(search, properties, results, notes)
 
 
-def _restore_levels(search: SparkSearch, records: list[LevelRecord], last_old_level: int) -> bool:
+def _restore_levels(search: SparkSearch, records: list[LevelRecord]) -> bool:
     """Bring a new search to where these levels end, by repeating the calls in their journals; False if interrupted.
 
-    Raises EnvironmentProblem if the levels are damaged, or if an old version has written them wrongly.
+    Raises EnvironmentProblem if the levels are damaged.
     """
     space, folder = search.space, search.folder
-    if last_old_level:
-        require_same_faults(folder.path, space.bounds)
     for record in records[1:]:  # level 0 has only the initial state
         where = str(folder.level_path("asked", record.level - 1))  # the journal's table, for error messages
         for batch in read_journal(folder, record.level - 1, space.processes):

@@ -3,21 +3,15 @@
 Spark's workers write the files, and the driver reads them. Without a shared file system, a worker may see another
 folder of the same name, write there, and still report success. The search would then miss states, and could wrongly say
 "holds". So the driver compares the counts that the workers report with the files that it finds.
-
-Older versions did not check this, and their levels have no count `written`. `verify_levels` detects their losses, so
-that these levels are computed again.
 """
 
 from __future__ import annotations
-
-from dataclasses import replace
 
 import pyarrow.parquet as pq
 
 from precede.checker.support.errors import EnvironmentProblem
 from ..storage import SHARED_FOLDER_HINT, StoragePath, arrow_source
 from .folder import ExplorationFolder, LevelRecord
-from .old_levels import has_lost_states
 from .shuffle import WriteCounts
 from .tables import list_parquet_files, report_file_errors
 
@@ -53,23 +47,13 @@ def check_read(folder: ExplorationFolder, level: int, size: int, read: int) -> N
         raise EnvironmentProblem(f"{folder.level_path('states', level)}: {read:,} of {size:,} states were read; {why}")
 
 
-def verify_levels(folder: ExplorationFolder, records: list[LevelRecord], graded: bool) -> list[LevelRecord]:
-    """Return the levels before the first one that lost states when it was written, and delete the rest.
-
-    `graded` says that every transition leads to a state of the next level. Raises EnvironmentProblem if a level has
-    changed since it was written.
-    """
-    for index, record in enumerate(records):
+def check_unchanged(folder: ExplorationFolder, records: list[LevelRecord]) -> None:
+    """Raise EnvironmentProblem if a level has another number of states than when it was written."""
+    for record in records:
         part = folder.level_path("states", record.level)
         count = count_stored_states(part)
-        if record.written is None and has_lost_states(part, record, graded):
-            return folder.truncate(records, index)
         if count != record.states:
             raise EnvironmentProblem(
                 f"{part}: {count:,} of {record.states:,} states are there: this folder was changed or damaged; explore "
                 "into a new one"
             )
-        if record.written is None:
-            records[index] = replace(record, written=count)
-            folder.write_record(records[index])
-    return records

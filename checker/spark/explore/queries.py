@@ -78,8 +78,7 @@ def read_verified_levels(path: StoragePath) -> list[LevelRecord]:
     records = read_level_records(path)
     for record in records:
         part = path / "states" / f"level={record.level}"
-        is_legacy = record.written is None
-        if count_stored_states(part) != record.states or (is_legacy and has_lost_states(part, record, graded=None)):
+        if count_stored_states(part) != record.states or has_lost_states(part, record):
             advice = f"run the `precede explore` that wrote {path} again to recover states that were lost in writing"
             raise EnvironmentProblem(f"{part}: states are missing; {advice}")
     return records

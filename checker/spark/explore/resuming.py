@@ -17,8 +17,10 @@ from precede.checker.search.explicit.steps.step_errors import ForwardingNeeded
 from ..replacement import NEXT_FOLDER, RESTART_NOTE, replace_result
 from ..storage import StoragePath, copy_access, remove
 from .folder import PROBLEM_FILE, ExplorationFolder, LevelRecord, read_level_records, read_problem
+from .old_levels import has_old_levels
 from .tables import TABLES
 
+OLD_LEVELS_NOTE = "the levels in --out are computed again, since those of a version before 0.6 may be wrong"
 EARLIER_TABLES_NOTE = "--out keeps the tables of the earlier search until this one is finished"
 
 
@@ -75,6 +77,9 @@ class Resumption:
     def _try_to_resume(self, path: StoragePath) -> bool:
         """Return whether the levels in a folder can be used. If so, take over what their search had learnt."""
         problem, records = read_problem(path), read_level_records(path)
+        if has_old_levels(path, records):
+            self.notes = [OLD_LEVELS_NOTE]
+            return False
         stored = problem.get("user_code")
         has_ended = self._is_finished(records) or _collect_violations(records) & FAILURE
         if has_ended and (self.user_files.has_code or stored):
