@@ -87,8 +87,10 @@ class Inputs:
     def _list_file_changes(self, reach: Reach) -> Iterator[str]:
         if self._reads_data(reach) and self._has_moved(reach):
             yield "a change of the working folder"
+        writes_files = any(other.writes_files for _, other, _ in self._statements)
         for file in filter(self._then.has_changed, self._list_files(reach)):
-            if self._is_known or not self._record.seems_to_have_read(file):
+            may_have_written = writes_files and self._record.is_reloaded  # else no reload could clear the refusal
+            if self._is_known or not (may_have_written or self._record.seems_to_have_read(file)):
                 yield f"a change of {file.name}"
 
     def _has_moved(self, reach: Reach) -> bool:
@@ -96,10 +98,11 @@ class Inputs:
         here, paths = take_moment().folder, reach.list_paths()
         if self._then.folder == here or "__file__" in reach.names or (self._record.is_reloaded and not self._is_known):
             return False
-        # The folder in which Python has started is only a guess.
-        folders = {self._then.folder, *(() if self._is_known else self._list_near_folders())} - {here}
-        folders |= {here} if self._is_known else set()
         names = [name for name in paths if not any(os.path.isabs(path) and path.endswith(name) for path in paths)]
+        if self._is_known:
+            folders = {self._then.folder, here}
+        else:  # the folder of the import is only a guess, so there must be two such files
+            folders, names = {self._then.folder, *self._list_near_folders()} - {here}, [*filter(os.path.isfile, names)]
         return any(os.path.isfile(os.path.join(folder, name)) for folder in folders for name in names)
 
     def _list_copies(self, statement: Statement, reach: Reach) -> list[tuple[ModuleType, str]]:

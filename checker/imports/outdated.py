@@ -18,19 +18,24 @@ from .scope import OutdatedModule
 
 def find_change(module: ModuleType) -> str | None:
     """Return what a module is older than, such as "an edit of config.py"; None if nothing shows a change."""
-    return f"an edit of {find_record(module).file.name}" if is_edited(module) else Inputs(module).find_change()
+    return _find_edit(module) or Inputs(module).find_change()
+
+
+def _find_edit(module: ModuleType) -> str | None:
+    return f"an edit of {find_record(module).file.name}" if is_edited(module) else None
 
 
 def require_current(modules: Iterable[ModuleType]) -> None:
     """Raise OutdatedModule if one of these modules is outdated. The running program cannot be, and is left out."""
-    changes = {module: find_change(module) for module in modules if get_home_name(module) != "__main__"}
-    inputs = {module: Inputs(module) for module in changes}
+    edits = {module: _find_edit(module) for module in modules if get_home_name(module) != "__main__"}
+    inputs = {module: Inputs(module) for module in edits}
+    changes = {module: edit or inputs[module].find_change() for module, edit in edits.items()}
     for module, change in changes.items():
         record, now = find_record(module), inputs[module].take_snapshot()
         record.mark_seen(now)
         if change is None:
             record.checked = now
-        elif is_edited(module):
+        elif edits[module]:
             remove_bytecode(module)
     if outdated := [module for module, change in changes.items() if change]:
         reloads = _list_reloads(outdated, {module: each.list_origins() for module, each in inputs.items()})

@@ -362,13 +362,20 @@ def test_an_import_from_before_a_change_of_its_data_is_refused(notebook, bytecod
     assert verdict(mine.Clocks) == "holds"
 
 
-def test_another_folder_is_no_change_for_data_beside_the_module(notebook):
-    top = "import pathlib; STRICT = int((pathlib.Path(__file__).parent / 'level').read_text())"
-    write({"level": "1", "other/level": "0", "mine.py": tuned(top)})
+@pytest.mark.parametrize("folder", ["pathlib.Path(__file__).parent", "pathlib.Path(inspect.getfile(lambda: 0)).parent"])
+def test_another_folder_is_no_change_for_data_beside_the_module(notebook, folder):
+    top = f"import inspect, pathlib; STRICT = int(({folder} / 'level').read_text())"
+    write({"level": "1", "empty/nothing": "", "mine.py": tuned(top)})
     mine = importlib.import_module("mine")
+    os.chdir("empty")
     assert verdict(mine.Clocks) == "holds"
-    os.chdir("other")
-    assert verdict(mine.Clocks) == "holds"
+
+
+def test_a_reload_clears_the_refusal_of_a_module_that_rewrites_its_data(notebook):
+    write({"level": "1", "mine.py": tuned("STRICT = int(open('level').read())\nopen('level', 'w').write(str(STRICT))")})
+    importlib.import_module("mine")
+    write({"level": "0"})
+    assert follow_advice("mine.py") == ["mine"] and verdict("mine.py") == "violated"
 
 
 @pytest.mark.every_change
