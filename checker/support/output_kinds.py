@@ -28,8 +28,8 @@ ASSUMPTIONS = Kind("a table of assumptions", _document(b"assumptions"))
 KEPT_RUNS = Kind("a cache of results", _document(b"kept-runs"))
 EXPLORATION = Kind("an exploration", _document(b"exploration"))
 STUDY = Kind("a study", _document(b"study"))
-# The options that were given come first. Of those, only "steps" can be so long that "logs" is not in the sample.
-AUDIT = Kind("an audit", rb'\{(\s*"logs":|.*"logs":\s*\[\s*\{\s*"path":|.*"model":\s*"[\w-]+",\s*"steps":\s*\[\s*\[)')
+AUDIT = Kind("an audit", rb'\{\s*"(?!format"|#meta"|process": ")')
+"""It has no field `format`. The audit itself refuses a description of other logs or options."""
 STEPS = Kind("a record of steps", _document(b"steps"))
 RUN_LOG = Kind("a log of a run", rb'\{"process": "\d+", "kind": [^\n]*, "topic": "(question|answer)"\}\n')
 ITF = Kind("an ITF file", rb'\{\n "#meta": \{\n  ("format": "ITF",\n  "source": "precede|"source": ")')

@@ -301,7 +301,7 @@ def test_an_interrupted_command_shows_what_it_has_and_says_incomplete(monkeypatc
         (["--check", "--sends", "2"], 2),
         (["bss", "--sends", "0"], 151),
         (["bss", "--write", "x.json", "--json", "x.json"], 2),
-        (["bss", "--write", "pyproject.toml"], 153),
+        (["bss", "--write", "pyproject.toml"], 2),
     ],
 )
 def test_wrong_uses_end_before_anything_is_computed(monkeypatch, tmp_path, capsys, arguments, code):

@@ -118,7 +118,7 @@ def test_only_missing_and_damaged_runs_are_repeated(compare):
         ("ks bss --load unicast", 2, "bss is made for broadcast"),
         ("ks-differences --channel unordered", 2, "made for fifo"),
         ("gk", 2, "give --dependence"),
-        ("ks --out mine.py", 153, "cannot be written"),
+        ("ks --out mine.py", 2, "this is a file"),
     ],
 )
 def test_violations_and_errors_are_reported(compare, words, code, said):

@@ -91,7 +91,7 @@ def test_switching_off_a_step_shows_a_shortest_counterexample(browser, course):
 
 def test_an_unwritable_folder_gives_a_one_line_error(tmp_path, capsys):
     (tmp_path / "file").touch()
-    assert run(["teach", "-o", str(tmp_path / "file")]) == 153
+    assert run(["teach", "-o", str(tmp_path / "file")]) == 2
     assert capsys.readouterr().err.count("\n") == 1
 
 
