@@ -62,10 +62,10 @@ def _run_nodes(plan: Plan, folder: Path | None, fsync: bool = False) -> Times:
 
 NODE_SETUPS = (
     Setup("ks", "causal order; a crash loses messages", False, lambda plan, _: _run_nodes(plan, None)),
-    Setup("ks, path", "causal order; sends and confirmations survive kill -9", False, _run_nodes),
+    Setup("ks, path", "fsync=False; causal order; sends and confirmations survive kill -9", False, _run_nodes),
     Setup(
         "ks, path, fsync",
-        "causal order; sends and confirmations survive a power failure",
+        "the default with path; causal order; sends and confirmations survive a power failure",
         True,
         partial(_run_nodes, fsync=True),
     ),

@@ -43,9 +43,9 @@ from .storage import Storage
 TICK_SECONDS = 0.005
 CALLS_BETWEEN_PAUSES, SECONDS_BETWEEN_PAUSES = 256, 0.05
 """A loop of sends or receipts that never has to wait still lets the flush and other tasks run, this often."""
-SYNCS_BEFORE_LOOP = 4
-"""If the application is back with a send or confirmation after each of so many syncs in a row, it counts as being in a
-loop. Frames then leave only every `SECONDS_BETWEEN_PAUSES`."""
+SYNCS_BEFORE_LOOP, SYNCS_PER_FLUSH, MAX_HOLD_SECONDS = 4, 64, 0.2
+"""If the application is back with a send or confirmation after each of a few syncs in a row, it counts as being in a
+loop. Frames then leave only after so many syncs or seconds, whichever comes first."""
 STEP_TIME_PER_FLUSH_TIME = 4
 """In one turn of the event loop, the model's steps may take `SECONDS_BETWEEN_PAUSES`, or this many times as long as the
 last flush. A flush stores the model's whole state, and must not take up most of the time."""
@@ -430,6 +430,7 @@ class Driver:
             self.flush()
 
     def _schedule_flush_after_sync(self) -> None:
+        self._flush_deadline = time.monotonic() + SECONDS_BETWEEN_PAUSES  # the sync has been a pause
         self._loop.call_soon(self._flush_after_sync)  # the tasks that the sync has woken run first
 
     def _flush_after_sync(self) -> None:
@@ -439,7 +440,8 @@ class Driver:
             return
         self._syncs_in_a_row = self._syncs_in_a_row + 1 if self._commit_waiters else 0
         is_in_loop = self._syncs_in_a_row >= SYNCS_BEFORE_LOOP and time.monotonic() < self._loop_flush_deadline
-        if not is_in_loop or self.storage.in_transaction or self.core.requested_change:
+        is_turn_of_frames = self._syncs_in_a_row % SYNCS_PER_FLUSH == 0
+        if not is_in_loop or is_turn_of_frames or self.storage.in_transaction or self.core.requested_change:
             self.flush()
         elif len(self._entries) < len(self._commit_waiters):
             self.flush(holds_frames=True)
@@ -470,7 +472,7 @@ class Driver:
             return self._wake_waiters()
         epoch, was_unverified, started = self.core.epoch, self.is_unverified, time.monotonic()
         if not holds_frames:
-            self._loop_flush_deadline = started + SECONDS_BETWEEN_PAUSES
+            self._loop_flush_deadline = started + MAX_HOLD_SECONDS
         try:
             if self.is_unverified:
                 self._adopt_backup()
