@@ -107,6 +107,17 @@ def test_a_backup_of_version_2_sends_its_question(tmp_path):
     assert asyncio.run(receive_at_3()).payload == b"question"
 
 
+def test_a_killed_node_sends_the_messages_that_share_entries_of_its_redo_log(tmp_path):
+    folder = shutil.copytree(RELEASED / "runtime-killed", tmp_path / "nodes")
+
+    async def receive_at_3():
+        async with asyncio.timeout(60), AsyncExitStack() as stack:
+            nodes = await start_nodes(stack, folder, PEERS)
+            return b"".join([(await nodes[3].receive()).payload for _ in range(12)])
+
+    assert asyncio.run(receive_at_3()) == b"ba" * 6
+
+
 @pytest.mark.parametrize("release", ["0.8-5e63e0bb", *WITH_NODES[1:]])
 def test_stored_nodes_finish_the_change_of_members_that_one_of_them_had_begun(release, tmp_path):
     folder = shutil.copytree(RELEASED / release / "changing", tmp_path / "nodes")
