@@ -26,6 +26,10 @@ JAR_VARIABLE = "TLA2TOOLS_JAR"
 PARALLEL_LIVENESS_SINCE = 2025
 """Builds of TLC from earlier years may miss liveness violations when they run with several workers."""
 BUNDLED_BUILD = "2020-01-30"
+STABLE_BRANCH = "2020-12-31"
+"""Versions 1.7.1 to 1.7.4 were built until 2024, but have only few of the fixes since this day."""
+LATEST_FIX = "2026-03-10"
+"""The day of the last fix in the table of `known_defects`."""
 INSTALL_COMMAND = "precede tlc --install"
 HOW_TO_UPDATE = f"`{INSTALL_COMMAND}` downloads a current one"
 EDITOR_FOLDERS = (".vscode*", ".cursor*", ".var/app/*/data/*", ".local/share/code-server")
@@ -55,6 +59,12 @@ class Jar:
         pattern = rb"^(?:Implementation-Version|Build-TimeStamp): .*?(\d{4}-\d\d-\d\d)"
         date = re.search(pattern, self._read("META-INF/MANIFEST.MF"), re.MULTILINE)
         return date[1].decode() if date else ""
+
+    @cached_property
+    def sources(self) -> str:
+        """The day up to which it has its makers' fixes; empty if unknown."""
+        is_before_2021 = self._read("tlc2/tool/impl/Tool.class") and not self._read("tlc2/module/TLCGetSet.class")
+        return min(self.built, STABLE_BRANCH) if is_before_2021 else self.built
 
     @property
     def version(self) -> str:
@@ -149,4 +159,4 @@ def find_jar(given: str | Path | None = None) -> Path:
 
 def supports_parallel_liveness(jar: Path) -> bool:
     """Return whether this TLC may check temporal properties with several workers; False if its age is unknown."""
-    return Jar(jar).built >= str(PARALLEL_LIVENESS_SINCE)
+    return Jar(jar).sources >= str(PARALLEL_LIVENESS_SINCE)

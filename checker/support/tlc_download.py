@@ -21,7 +21,7 @@ from urllib.request import Request, build_opener
 
 from .errors import EnvironmentProblem
 from .files import temporary_folder
-from .java import INSTALL_COMMAND, Jar, find_download_folder, list_downloads
+from .java import INSTALL_COMMAND, LATEST_FIX, Jar, find_download_folder, list_downloads
 from .portable import refuse_in_browser
 from .progress import format_bytes
 
@@ -54,7 +54,10 @@ class _Asset(NamedTuple):
 
 
 def install_tlc(show: Callable[[str], None]) -> Jar:
-    """Download both jars, and return that of TLC. `show` gets the progress. Raises EnvironmentProblem."""
+    """Download both jars, and return that of TLC. `show` gets the progress.
+
+    Raises EnvironmentProblem, also for a TLC that lacks a fix of a known defect.
+    """
     refuse_in_browser("Java")
     folder = find_download_folder()
     if folder is None:
@@ -67,8 +70,12 @@ def install_tlc(show: Callable[[str], None]) -> Jar:
             new.mkdir()
             for asset in (_find_asset(TLC_RELEASES, TLC_JAR), _find_asset(COMMUNITY_RELEASE, COMMUNITY_JAR)):
                 _download(asset, new / asset.name, show)
-            if not Jar(new / TLC_JAR).has_tlc:
+            if not (jar := Jar(new / TLC_JAR)).has_tlc:
                 raise EnvironmentProblem(f"the published {TLC_JAR} has no TLC in it")
+            if jar.sources < LATEST_FIX:
+                raise EnvironmentProblem(
+                    f"the published {jar.version}, lacks the fixes of wrong answers up to {LATEST_FIX}; {IF_REPLACED}"
+                )
             earlier = list_downloads()
             numbers = [int(path.name) for path in folder.iterdir() if path.name.isdecimal()]
             installed = new.rename(folder / str(max(numbers, default=0) + 1))

@@ -14,7 +14,7 @@ from precede import check
 from precede.checker.cli import run
 from precede.checker.support.java import find_jar, select_jar
 from precede.checker.tlc.common.values import parse_state
-from precede.checker.tlc.specs import spec_runner
+from precede.checker.tlc.specs import defect_triggers
 from precede.models import Packet, Signal, Step
 from tests.common.support.one_page import CLASS_NAMES, ROOT, first_command, plant
 from tests.common.support.tla_runs import needs_java
@@ -68,8 +68,8 @@ def test_the_command_in_the_first_comment_finds_the_states_of_the_python_page(
 ):
     """A Python dict remembers the order of its insertions, and a model could read that order. So precede tells states
     apart that are one in TLA+. With sorted dicts, the numbers are equal."""
-    find_argument, found = spec_runner.find_stale_argument, []
-    monkeypatch.setattr(spec_runner, "find_stale_argument", lambda formulas: found.append(find_argument(formulas)))
+    find_argument, found = defect_triggers.find_stale_argument, []
+    monkeypatch.setattr(defect_triggers, "find_stale_argument", lambda formulas: found.append(find_argument(formulas)))
     assert run([*first_command(copied), "--json", "-"]) == 0
     # For a defect that only older versions of TLC have, an argument with a prime would make precede search again.
     assert found == ([None] if select_jar().is_old else [])

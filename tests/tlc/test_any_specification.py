@@ -42,7 +42,7 @@ def write_module(body: str, config: str | None = None, name: str = "M", encoding
 @pytest.mark.slow
 @needs_java
 def test_a_violation_with_overrides_leaves_only_the_requested_files(capsys):
-    write_module(COUNTER, ENDS.replace("3", "1").replace("\n", "\r\n"), encoding="utf-16")
+    write_module(COUNTER, ENDS.replace("3", "1").replace("\n", "\r\n"), encoding="utf-8-sig")
     options = ["--constant", "N=1+2", "--invariant", "Small", "--coverage", "--trace", "t.json", "--json", "r.json"]
     assert run(["tlc", "M.tla", *options]) == 12
     printed = capsys.readouterr().out
@@ -93,7 +93,7 @@ CASES = {
     "local definition": (COUNTER + "I == LET K == 9 IN x < K", ENDS, "--constant K=1 --invariant I", 150, "K=1: "),
     "misspelt constant": (COUNTER, ENDS + "CONSTANT Smal = 1", "--invariant x<9", 0, "sets Smal"),
     "outdated PlusCal": (ALGORITHM + "\\* BEGIN TRANSLATION\n" + COUNTER + "\\* END TRANSLATION", ENDS, "",
-                         3, "differs"),
+                         12, "in a new translation"),
     "symmetry": ("CONSTANT P\nVARIABLE x\nSpec == x \\in P /\\ [][x' \\in P]_x\n"
                  "S == Permutations(P)\nL == []<>(x \\in P)",
                  "CONSTANT P = {a, b} SPECIFICATION Spec SYMMETRY S PROPERTY L", "", 3, "with SYMMETRY"),

@@ -40,10 +40,12 @@ def test_an_unwitnessed_possibility_is_a_violation(output):
 @needs_java
 @pytest.mark.external
 class TestFalseAlarms:
-    @pytest.mark.sample(1, always=["Leads"])
-    @pytest.mark.parametrize("name", ["Leads", "Boxed", "Twice"])
-    def test_a_run_that_satisfies_the_property_is_no_violation(self, name, capsys):
-        assert run(["tlc", "Workers.tla", "--property", name, "--jar", str(BUNDLED)]) == 3
+    @pytest.mark.parametrize("name", ["Leads", "Boxed"])
+    def test_a_constant_part_of_a_property_is_not_ignored(self, name):
+        assert precede.tlc("Workers.tla", property=name, jar=BUNDLED).holds
+
+    def test_a_run_that_satisfies_the_property_is_no_violation(self, capsys):
+        assert run(["tlc", "Workers.tla", "--property", "Twice", "--jar", str(BUNDLED)]) == 3
         printed = capsys.readouterr().out
         assert printed.startswith("incomplete: ") and "violated" not in printed
 
@@ -52,11 +54,8 @@ class TestFalseAlarms:
         assert run(["tlc", "Workers.tla", *properties, "--jar", str(BUNDLED)]) == 13
         assert capsys.readouterr().out.startswith("violated: temporal property Everyone")
 
-    def test_the_advised_formula_holds(self):
-        assert precede.tlc("Workers.tla", property=r"\A w \in Correct : []<>(w \in done)", jar=BUNDLED).holds
-
     def test_the_verdict_of_a_drop_in_stands(self, capfd):
-        Path("Workers.cfg").write_text("SPECIFICATION Spec PROPERTY Leads")
+        Path("Workers.cfg").write_text("SPECIFICATION Spec PROPERTY Twice")
         assert run(["tlc", "--drop-in", "--jar", str(BUNDLED), "Workers"]) == 13
         assert "violated: temporal property" in capfd.readouterr().err
 

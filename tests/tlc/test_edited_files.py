@@ -56,18 +56,17 @@ def test_an_edit_of_the_configuration_or_of_an_extended_module_changes_the_verdi
 @pytest.mark.every_change
 def test_an_old_translation_of_an_extended_module_does_not_hold_for_a_broken_algorithm(folder, capfd):
     edit(folder / "Base.tla", "x := x + 1", "x := x + 2")
-    result = check()
-    assert (result.verdict, result.stopped) == ("incomplete", STALE)
+    assert check().verdict == "violated"
     assert run(["tlc", "--drop-in", "MC.tla"]) == 0
     assert STALE in " ".join("".join(capfd.readouterr()).split())
 
 
-def test_a_violation_in_the_old_translation_of_a_mended_algorithm_has_a_warning(folder):
+def test_a_violation_in_the_old_translation_of_a_mended_algorithm_is_gone(folder):
     edit(folder / "Base.tla", "x := x + 1", "x := x + 2")
     translate()
     edit(folder / "Base.tla", "x := x + 2", "x := x + 1")
     result = check()
-    assert result.verdict == "violated" and "Base.tla differs from its PlusCal algorithm" in " ".join(result.warnings)
+    assert result.holds and "a new translation of the algorithm in Base.tla" in " ".join(result.caveats)
 
 
 def test_two_checks_at_once_in_one_folder_have_their_own_verdicts():

@@ -5,7 +5,6 @@ The sweeps use the selected TLC, so TLA2TOOLS_JAR runs them with a current one.
 
 from __future__ import annotations
 
-import re
 import subprocess
 from pathlib import Path
 
@@ -28,7 +27,7 @@ sweep = pytest.mark.external
     ("arguments", "code", "words"),
     [
         ("Two.tla --property Small", 3, "the initial state; if you mean every state, it is violated"),
-        pytest.param("Swap.tla --invariant NotNegative", 3, "differs from its PlusCal algorithm (in L)", marks=sweep),
+        pytest.param("Swap.tla --invariant NotNegative", 12, "in a new translation of the algorithm", marks=sweep),
         pytest.param("Moved.tla", 0, "holds: no deadlock and assertions", marks=sweep),
         pytest.param("Sym.tla", 0, "holds: Each", marks=sweep),
         pytest.param("Kettle.tla --simulate 20", 3, "incomplete", marks=sweep),
@@ -116,7 +115,11 @@ VACUOUS = {
     "initial states excluded": ("C == x > 0", "SPECIFICATION Spec CONSTRAINT C", "C excludes every initial state"),
     "states excluded": ("C == x = 0", "SPECIFICATION Spec INVARIANT Small CONSTRAINT C", "C excludes every step"),
     "steps excluded": ("C == x' < x", "SPECIFICATION Spec INVARIANT Small ACTION_CONSTRAINT C", "excludes every step"),
-    "cycles excluded": ("P == <>(x = 7)", CHECK_P + "CONSTRAINT Small", "no fair behaviour stays within"),
+    "cycles excluded": ("P == <>(x = 7)", CHECK_P + "CONSTRAINT Small", "the constraint Small cuts off behaviours"),
+    "initial state cut off": (
+        "S == x \\in 0..3 /\\ [][Next]_x /\\ WF_x(Next)\nC == x < 3\nP == Often",
+        "SPECIFICATION S PROPERTY P CONSTRAINT C", "the constraint C cuts off behaviours",
+    ),
     "impossible fairness": (
         "S == Spec /\\ WF_x(x' = 5)\nP == <>(x = 7)", "SPECIFICATION S PROPERTY P", "no behaviour satisfies"
     ),
@@ -226,7 +229,7 @@ P == <>[](DOMAIN x = {"b"})"""
     [
         ("(x + 1) % 4", 3, 0, "second search without the VIEW"),
         ("(x + 1) % 4", 7, 13, "second search without the VIEW"),
-        ("x + 1", -1, 13, "a search without the VIEW did not finish"),
+        ("x + 1", -1, 3, "a search without the VIEW did not finish"),
     ],
 )
 def test_a_cycle_among_the_states_of_a_view_is_checked_again(step, goal, code, note, tmp_path, monkeypatch):
@@ -235,7 +238,7 @@ def test_a_cycle_among_the_states_of_a_view_is_checked_again(step, goal, code, n
         monkeypatch.setattr(spec_runner, "RECHECK_FACTOR", 0)
     body = f"N == x' = {step}\nS == x = 0 /\\ [][N]_x /\\ WF_x(N)\nParity == x % 2\nP == <>(x = {goal})"
     result = check_module(tmp_path, body, "SPECIFICATION S PROPERTY P VIEW Parity")
-    assert result.exit_code == code and any(note in warning for warning in result.warnings), result
+    assert result.exit_code == code and note in " ".join(str(result).split()), result
 
 
 ALGORITHM = r"""(* --algorithm count {
@@ -248,14 +251,15 @@ fair process (worker \in {1, 2}) {
 } } *)
 """
 EDITS = {
-    "layout and comments": ("one: y := 5 - (2 - 1);", "\\* first\n\n  one: y := (5-(2 - 1));", None),
-    "parentheses": ("5 - (2 - 1)", "(5 - 2) - 1", "in one"),
-    "initial value": ("y = 0", "y = 1", "in Init"),
-    "fairness removed": ("fair process", "process", "in the fairness of Spec"),
-    "fairness strengthened": ("one:", "one:+", "in the fairness of Spec"),
-    "label renamed": ("two:", "last:", "in one"),
-    "syntax error": ("y := 5", "y = 5", "this translator refuses it"),
+    "layout and comments": ("one: y := 5 - (2 - 1);", "\\* first\n\n  one: y := (5-(2 - 1));", "holds", False),
+    "parentheses": ("5 - (2 - 1)", "(5 - 2) - 1", "violated", True),
+    "initial value": ("y = 0", "y = 1", "holds", True),
+    "fairness removed": ("fair process", "process", "incomplete", False),
+    "fairness strengthened": ("one:", "one:+", "holds", True),
+    "label renamed": ("two:", "last:", "holds", True),
+    "syntax error": ("y := 5", "y = 5", "incomplete", False),
 }
+"""The old and the new text, the verdict, and whether it is that of a new translation."""
 
 
 @pytest.fixture(scope="module")
@@ -271,12 +275,11 @@ def translated(tmp_path_factory):
 @needs_java
 @sweep
 @pytest.mark.parametrize("case", EDITS)
-def test_an_algorithm_that_was_edited_after_its_translation_does_not_hold(case, translated, tmp_path):
-    old, new, cause = EDITS[case]
+def test_an_algorithm_that_was_edited_after_its_translation_is_translated_anew(case, translated, tmp_path):
+    old, new, verdict, is_renewed = EDITS[case]
     (tmp_path / "A.tla").write_text(translated.replace(old, new, 1))
     result = precede.tlc(tmp_path / "A.tla", property="Termination")
-    causes = re.findall(r"differs from its PlusCal algorithm \(([\w ]+)", " ".join(result.warnings))
-    assert (result.verdict, causes) == (("incomplete", [cause]) if cause else ("holds", [])), result
+    assert (result.verdict, "in a new translation" in " ".join(result.caveats)) == (verdict, is_renewed), result
 
 
 @needs_java

@@ -46,5 +46,5 @@ def test_fairness_on_each_process_needs_one_search(tmp_path, monkeypatch):
 
 def test_an_invariant_holds_beside_a_property_that_was_not_checked():
     text = " ".join(str(result := precede.tlc(CASES / "running" / "Tally.tla")).split())
-    assert result.exit_code == 3 and text.startswith("incomplete: Grows was not checked: no fair behaviour stays")
+    assert result.exit_code == 3 and text.startswith("incomplete: Grows was not checked: the constraint")
     assert "holds: NotNegative and no deadlock, within the constraint Small" in text

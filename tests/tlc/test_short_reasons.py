@@ -115,7 +115,9 @@ class TestWithTlc:
         assert load.outcome == "is 5" and load.step in (None, 1)
 
     def test_the_verdict_shows_that_a_defined_invariant_was_not_checked(self):
-        assert str(check("Scan")).startswith("holds: no deadlock\n")
+        assert str(check("Scan")).startswith(
+            "holds: no deadlock; no invariant was checked: --invariant can name Wanted"
+        )
 
     def test_a_failed_assertion_has_the_value_and_its_assignment(self):
         reason = [one.text for one in check("Wire").trace.brief]

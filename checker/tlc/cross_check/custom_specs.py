@@ -19,8 +19,8 @@ from precede.checker.core.claims import find_original
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.tla_specs import GENERATED_MARKER, variable_name
 from precede.checker.support.errors import SpecificationError, UsageError
-from precede.checker.support.files import read_bytes
 from ..common.values import Function, Value, function
+from ..specs.workspace import read_tla_file
 from . import mapping
 from .dict_forms import DictForms
 from .mapping import FRAMEWORK_VARIABLES
@@ -33,7 +33,6 @@ ORDERED_MARKER = "A dict is the sequence of its pairs. Whether two lists are one
 """The same for a module that keeps the order of dicts."""
 SHAPE_ERRORS = (AttributeError, TypeError, ValueError)
 """A built-in mapping raises these for a value whose structure a variant has changed."""
-MAX_MODULE_BYTES = 2**22
 MAX_FILE_STEM = 200  # a file system refuses even to look for a much longer name
 MODULE_HEADER = re.compile(r"^-{4,}\s*MODULE\s+(\w+)\s*-{4,}", re.MULTILINE | re.ASCII)
 IMPORT_CLAUSE = re.compile(r"\b(?:EXTENDS|INSTANCE)\s+(\w+(?:\s*,\s*\w+)*)", re.ASCII)
@@ -48,7 +47,7 @@ def read_modules(path: Path) -> dict[str, str]:
     sources: dict[str, str] = {}
     files = [path]
     for file in files:  # it grows with the imports
-        text = read_bytes(file, "specification", MAX_MODULE_BYTES).decode("utf-8-sig", "replace").replace("\r\n", "\n")
+        text = read_tla_file(file)
         header = MODULE_HEADER.search(text)
         if header is None:
             raise SpecificationError(f"{file} is not a TLA+ module: it has no line ---- MODULE Name ----")

@@ -14,6 +14,7 @@ from precede.checker.core.tla_specs import CUSTOM_SOURCES, SPEC_MODULES
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import Jar
 from ..common.config_file import ConfigFile
+from ..common.output import TlcOutput
 from ..common.process import PARSE_ERROR, TlcProcess
 from ..specs import spec_errors
 from ..specs.checked_formulas import CheckedFormulas
@@ -49,7 +50,7 @@ def examine_module(model: str, config: str, jar: Jar) -> Findings:
         if tree is None:
             return Findings("its parser did not export the formulas, so it is unknown what was checked")
         formulas = CheckedFormulas(tree, ConfigFile(config), lambda module, line: f"{module}.tla:{line}")
-        caveats = tuple(occurrence.describe() for occurrence in find_defects(tools, workspace, formulas))
+        caveats = tuple(occurrence.describe() for occurrence in find_defects(jar, workspace, formulas, TlcOutput()))
         return Findings(tools.stopped or explain_nondeterminism(formulas), caveats)
 
 

@@ -6,8 +6,10 @@
   the user's own.
 - Before a violation is reported, `spec_recheck` confirms it.
 - Before "holds" is reported, `spec_evidence` and `property_parts` find out whether each formula was evaluated at all,
-  and `nondeterminism`, `reductions`, `known_defects` and `cached_arguments` look for states that TLC may have missed.
-  They read the `syntax_tree` and its `checked_formulas`, some as a `flow_graph`. `machine_closure` saves a search.
+  and `nondeterminism`, `reductions` and `known_defects` (with `defect_triggers` and `cached_arguments`) look for
+  states that TLC may have missed. They read the `syntax_tree` and its `checked_formulas`, some through the
+  `value_flow`. `machine_closure` saves a search.
+- `pluscal_names` and `candidates` find out whether TLC checks what the user means.
 - `counterexamples` builds the run of a violation. `step_probes`, `action_calls` and `probe_module` find the action of
   each step, and the messages that it reads.
 

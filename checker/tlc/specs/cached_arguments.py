@@ -5,42 +5,25 @@ TLC evaluates an argument when it is first needed, and keeps the value unless th
 keeps the first value of p, even while `Inner` tries further values for x'.
 
 That takes two calls: one with such a variable in an argument, and one that its operator leads to. Every such pair is
-suspect, whatever the operators do, and `spec_runner` settles it by a search for which TLC's cache is switched off. That
+suspect, whatever the operators do, and is settled by a search for which TLC's cache is switched off. That
 can make a recursion exponential, so calls that only compute a value, as in `total' = Sum(balance')`, are left out.
 """
 
 from __future__ import annotations
 
-from precede.checker.support.java import Jar
-from .checked_formulas import BEHAVIOUR, CheckedFormulas
+from .checked_formulas import BEHAVIOUR, STANDARD_MODULES, CheckedFormulas
 from .syntax_tree import DEFINITION, Level, Node
 
-CACHE_ISSUE = "tlaplus/tlaplus#798"
-WITHOUT_CACHE = "-Dtlc2.value.impl.LazyValue.off=true"
-CORRECT_SINCE = "2025"
-"""The defect was repaired in 2023, but version 1.7.4 of 2024 comes from an older branch."""
-STANDARD_MODULES = ("Naturals", "Integers", "Reals", "Sequences", "FiniteSets", "Bags", "TLC")
-"""TLC evaluates the arguments of their operators at once."""
 RELATIONS = ("=", "/=", "\\in", "\\notin")
 """While TLC evaluates an operand of one of these, it chooses no variable, except below ENABLED."""
 
 
-def may_cache_wrongly(jar: Jar) -> bool:
-    """Return whether a TLC is old enough to have the defect, or of unknown age."""
-    return jar.built < CORRECT_SINCE
-
-
 def find_stale_argument(formulas: CheckedFormulas) -> Node | None:
     """Return an argument that TLC may cache although a parameter may hide a variable in it; or None."""
-
-    def expand_initial(node: Node) -> list[Node]:
-        return [] if node.builtin in ("[]", "$WF", "$SF") else formulas.expand(node)
-
     steps = list(formulas.walk(formulas.roots(*BEHAVIOUR)))
     if (argument := _find_among(formulas, steps, Level.STATE)) is not None:
         return argument
-    initial = list(formulas.walk(formulas.roots("INIT", "SPECIFICATION"), expand_initial))
-    return _find_among(formulas, initial, Level.CONSTANT)
+    return _find_among(formulas, list(formulas.walk_initial()), Level.CONSTANT)
 
 
 def _find_among(formulas: CheckedFormulas, nodes: list[Node], cached_level: Level) -> Node | None:

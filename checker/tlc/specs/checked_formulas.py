@@ -16,13 +16,15 @@ from functools import cached_property
 
 from ..common.config_file import ConfigFile
 from .flow_graph import iter_reachable
-from .syntax_tree import DEFINITION, Level, Node, Span, SyntaxTree
+from .syntax_tree import CONJUNCTIONS, DEFINITION, Level, Node, Span, SyntaxTree
 
 BEHAVIOUR = ("SPECIFICATION", "INIT", "NEXT")
 PROPERTIES = ("INVARIANT", "PROPERTY", "_POSSIBLE")
 CONSTRAINTS = ("CONSTRAINT", "ACTION_CONSTRAINT")
 REDUCTIONS = ("VIEW", "SYMMETRY")
 """The keywords with which TLC takes several states for one."""
+STANDARD_MODULES = ("Naturals", "Integers", "Reals", "Sequences", "FiniteSets", "Bags", "TLC")
+"""TLC evaluates their operators in Java, and the arguments of these at once."""
 ASSERT = ("TLC", "Assert")
 """The module and the name of the operator with which a specification states an assertion."""
 
@@ -96,6 +98,23 @@ class CheckedFormulas:
     def walk(self, roots: Iterable[Node], expand: Expand | None = None) -> Iterator[Node]:
         """Yield each node that the roots lead to, once, in the order of reading."""
         return iter_reachable(roots, expand or self.expand)
+
+    def walk_initial(self) -> Iterator[Node]:
+        """Yield the nodes of the initial predicate."""
+        roots = self.roots("INIT", "SPECIFICATION")
+        return self.walk(roots, lambda node: [] if node.builtin in ("[]", "$WF", "$SF") else self.expand(node))
+
+    def list_conjuncts(self, roots: Iterable[Node]) -> list[Node]:
+        """Return the conjuncts of temporal formulas, looking through definitions and universal quantifiers."""
+
+        def split(node: Node) -> list[Node]:
+            if node.level is not Level.TEMPORAL:
+                return []
+            if node.builtin:
+                return node.operands if node.builtin in (*CONJUNCTIONS, "$BoundedForall") else []
+            return [part for part in self.expand(node) if part not in node.operands]
+
+        return [node for node in self.walk(roots, split) if not split(node)]
 
     def uses(self, origin: tuple[str, str], *roots: Node) -> bool:
         """Return whether these expressions lead to the definition with this module and name."""

@@ -1,341 +1,137 @@
-"""Finds expressions that some versions of TLC evaluate wrongly, and rewrites them into ones that they get right.
+"""The table of TLC's known defects: the builds that have each, its trigger, and how a second search avoids it.
 
-TLC has had two such defects. It may compare two sets of functions `[S -> T]` wrongly, and it may ignore an EXCEPT on a
-function that is then used as a sequence. Both come from values that it keeps unevaluated, so each repair forces their
-evaluation. `spec_runner` calls `find_defects`, and searches again after `repair_defects`.
-
-The set or function may be built far from where it is used, so `_ValueFlow` makes a simple data-flow analysis of the
-syntax tree. Whether a TLC has a defect is found by letting it evaluate a test, not from its date.
+`spec_runner` calls `find_defects` after a search, and searches again after `avoid_defects`. If a defect cannot be
+avoided, the verdict is "incomplete". The numbers are those of issues in github.com/tlaplus/tlaplus.
 """
 
 from __future__ import annotations
 
-import re
-from collections import defaultdict
-from collections.abc import Iterable, Sequence
-from itertools import pairwise
-from typing import NamedTuple, TypeAlias
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
-from ..common.config_file import ConfigFile
+from precede.checker.support.java import LATEST_FIX, Jar
+from ..common.output import TlcOutput
+from . import defect_triggers as triggers
 from .checked_formulas import CheckedFormulas
-from .flow_graph import FlowGraph
-from .spec_tools import Search, Tools
-from .syntax_tree import CONJUNCTIONS, DEFINITION, DISJUNCTIONS, Node, rewrite_nodes
+from .defect_triggers import Specification, Trigger
+from .syntax_tree import rewrite_spans
 from .workspace import Workspace
+
+NOT_FIXED = "9999"
+TAUTOLOGY = 2253
+"""The code of TLC's message that a temporal formula is a tautology."""
 
 
 class Defect(NamedTuple):
-    """A wrong answer of TLC, with its `issue` in TLC's bug tracker and its `effect` in words.
+    """A wrong answer of the builds from the day `since` to before the day `fixed`. `effect` completes "this TLC".
 
-    `test` is a true formula that a TLC with the defect finds false. `repair` is an equivalent of the expression {} that
-    it gets right.
+    `find` returns where a specification may meet it, and the rewriting that avoids it; a `java_option` may do so too.
+    With a `symptom`, it can only cause an output of which that is true.
     """
 
-    issue: str
+    issue: int
     effect: str
-    test: str
-    repair: str
+    fixed: str
+    find: Callable[[Specification], Trigger | None]
+    symptom: Callable[[TlcOutput], bool] | None = None
+    since: str = ""
+    java_option: str = ""
+
+    def affects(self, jar: Jar) -> bool:
+        """Return whether a TLC has it. One of unknown age may have any."""
+        return not jar.sources or self.since <= jar.sources < self.fixed
 
 
-FUNCTION_SETS = Defect(
-    "tlaplus/tlaplus#1407",
-    "can get = and # between sets of functions wrong",
-    "[{} -> {1}] = [{} -> {2}] /\\ [{1} -> {}] = [{2} -> {}]",
-    "{{precede_function : precede_function \\in {}}}",
-)
-IGNORED_EXCEPT = Defect(
-    "tlaplus/tlaplus#1145",
-    "can ignore an EXCEPT on a function that is used as a sequence",
-    "SubSeq([[i \\in 1..2 |-> 0] EXCEPT ![2] = 1], 2, 2)[1] = 1",
-    "(LET PrecedeTLC == INSTANCE TLC IN PrecedeTLC!TLCEval({}))",
-)
+def _is_violation(output: TlcOutput) -> bool:
+    return output.kind is not None
 
-CHOICES = ("$IfThenElse", "$Case", "$Pair", "$Except", "$Nop", "'")
-"""The operators whose value is one of their operands, or has its parts."""
-FUNCTIONS = ("$FcnConstructor", "$NonRecursiveFcnSpec", "$RecursiveFcnSpec")
-"""`[x \\in S |-> e]`, and the two kinds of `f[x \\in S] == e`."""
-CONSTRUCTORS = ("$Tuple", "$RcdConstructor", "$SetEnumerate", "$SetOfAll", *FUNCTIONS)
-"""The operators that build a tuple, record, set or function from parts."""
-SELECTORS = ("$FcnApply", "$RcdSelect")
-"""`f[x]` and `r.field`."""
-SET_OPERATORS = ("\\union", "\\intersect", "\\")
-LAZY_SETS = ("SUBSET", "$SetOfRcds", "$CartesianProd", "$SetOfFcns")
-"""The sets that TLC compares by comparing their operands."""
-ITSELF, MEMBER = 0, 1
-"""Numbers of *selections*. Each takes a part of a value: a member of a set, a field, or an entry of a function."""
-COMPARISONS = dict.fromkeys(("=", "/=", "$FcnApply"), (ITSELF, ITSELF))
-COMPARISONS |= dict.fromkeys(("\\in", "\\notin"), (ITSELF, MEMBER))
-COMPARISONS |= dict.fromkeys(("\\subseteq", *SET_OPERATORS), (MEMBER, MEMBER))
-"""The operators that compare values, and what they compare of each operand."""
-PREDICATES = (
-    *CONJUNCTIONS, *DISJUNCTIONS, "\\lnot", "=>", "\\equiv", "=", "/=", "\\in", "\\notin", "\\subseteq",
-    "$BoundedExists", "$BoundedForall", "ENABLED", "UNCHANGED",
+
+def _is_liveness_violation(output: TlcOutput) -> bool:
+    return output.kind == "liveness"
+
+
+def _is_tautology_error(output: TlcOutput) -> bool:
+    return TAUTOLOGY in output.codes
+
+
+def _is_undefined_error(output: TlcOutput) -> bool:
+    return any("is either undefined or not an operator" in error for error in output.errors)
+
+
+DEFECTS = (
+    Defect(362, "can take a definition for the variable of the same name", "2021-01-25", triggers.find_name_clash),
+    Defect(615, 'is one behind with TLCGet("level") in a constraint', "2021-03-01", triggers.find_level_in_constraint),
+    Defect(
+        604, "can ignore a constant part of a temporal formula", "2021-04-19", triggers.find_temporal_constant,
+        _is_liveness_violation,
+    ),
+    Defect(
+        648, "draws a random constant anew at each use", "2022-02-25", triggers.find_random_constant, _is_violation
+    ),
+    Defect(726, "can exchange the values of a function that it prints", "2022-05-03", triggers.find_printed_function),
+    Defect(
+        525, "ignores a conjunct []P of the specification, which belongs into its actions", "2022-07-14",
+        triggers.find_always_conjunct, _is_violation,
+    ),
+    Defect(
+        742, "takes a property for a tautology if there are too many conditions of strong fairness", "2022-07-14",
+        triggers.find_strong_fairness, _is_tautology_error,
+    ),
+    Defect(
+        798, "can keep an outdated value of an argument", "2023-09-22", triggers.find_cached_argument,
+        java_option="-Dtlc2.value.impl.LazyValue.off=true",
+    ),
+    Defect(
+        1145, "can ignore an EXCEPT on a function that is used as a sequence", "2026-02-25",
+        triggers.find_edited_sequence,
+    ),
+    Defect(
+        297, "fails on UNCHANGED of a definition in an instance", "2026-01-20", triggers.find_unchanged_instance,
+        _is_undefined_error,
+    ),
+    Defect(1302, "can get an EXCEPT on the result of another wrong", "2026-02-12", triggers.find_repeated_edit),
+    Defect(725, "can get ENABLED wrong in an instance", LATEST_FIX, triggers.find_enabled_operator),
+    Defect(1407, "can get = and # between sets of functions wrong", NOT_FIXED, triggers.find_compared_function_sets),
+    Defect(
+        1432, "can tell functions on empty intervals apart", NOT_FIXED, triggers.find_empty_interval, since="2021-08-23"
+    ),
+    Defect(
+        819, "fails on a property that quantifies over an empty set", NOT_FIXED, triggers.find_quantified_property,
+        _is_tautology_error, since="2023-06-19",
+    ),
 )  # fmt: skip
-NUMERIC_MODULES = ("Naturals", "Integers", "Reals", "FiniteSets")
-MAX_SELECTIONS = 4
-"""A bound on the count in `_list_sources`, without which a recursive operator would raise it for ever."""
-TEST_MODULE = "PrecedeDefect"
-
-Selected: TypeAlias = tuple[Node, int]
-"""The value of an expression or a symbol, after a number of selections."""
-Entered: TypeAlias = tuple[Node, bool]
-"""An expression or a symbol, and whether it was reached through a call whose operands are followed at that call."""
 
 
 class Occurrence(NamedTuple):
-    """The first `place` at which a specification may meet a defect, and the expressions whose repair avoids it."""
+    """A defect that a specification may meet, first at this `place`."""
 
     defect: Defect
     place: str
-    causes: frozenset[Node]
+    trigger: Trigger
+
+    @property
+    def is_avoidable(self) -> bool:
+        """Whether a rewriting or an option is sure to avoid it."""
+        return bool(self.trigger.edits or self.defect.java_option)
 
     def describe(self) -> str:
         """Return a clause for the verdict."""
-        return f"this TLC {self.defect.effect}, as at {self.place} ({self.defect.issue})"
+        return f"this TLC {self.defect.effect}, as at {self.place} (tlaplus/tlaplus#{self.defect.issue})"
 
 
-def find_defects(tools: Tools, workspace: Workspace, formulas: CheckedFormulas) -> list[Occurrence]:
-    """Return one occurrence for each defect that the checked formulas may meet and this TLC has."""
-    flow = _ValueFlow(formulas)
-    found = []
-    for defect, (uses, causes) in ((FUNCTION_SETS, flow.find_compared_sets()), (IGNORED_EXCEPT, flow.find_edits())):
-        if uses and _has_defect(tools, workspace, defect):
-            found.append(Occurrence(defect, formulas.locate(uses[0]), frozenset(causes)))
+def find_defects(jar: Jar, workspace: Workspace, formulas: CheckedFormulas, output: TlcOutput) -> list[Occurrence]:
+    """Return an occurrence for each defect of this TLC that may have led to the `output` of its search."""
+    specification, found = Specification(workspace, formulas), []
+    for defect in DEFECTS:
+        is_possible = defect.affects(jar) and (defect.symptom is None or defect.symptom(output))
+        if is_possible and (trigger := defect.find(specification)):
+            found.append(Occurrence(defect, formulas.locate(trigger.node), trigger))
     return found
 
 
-def repair_defects(workspace: Workspace, occurrences: Sequence[Occurrence]) -> bool:
-    """Rewrite the causes in the workspace. Return False if that is impossible: one contains another, or is in a jar."""
-    edits = [(node, occurrence.defect.repair) for occurrence in occurrences for node in occurrence.causes]
-    spans = sorted({node.span for node, _ in edits})
-    for first, second in pairwise(spans):
-        if first.module == second.module and (second.line, second.column) <= (first.last_line, first.last_column):
-            return False
-    return rewrite_nodes(workspace, edits)
-
-
-def _has_defect(tools: Tools, workspace: Workspace, defect: Defect) -> bool:
-    """Return False only if TLC evaluates the defect's test correctly."""
-    alone = workspace.copy()
-    alone.root, alone.modules = TEST_MODULE, {}
-    alone.add_module(f"---- MODULE {TEST_MODULE} ----\nEXTENDS Naturals, Sequences\nASSUME {defect.test}\n====\n")
-    process = tools.run_tlc(Search(alone, ConfigFile(""), is_probe=True))
-    return bool(process.stopped or process.exit_status.code or process.output.errors)
-
-
-class _ValueFlow:
-    """Traces values back to where they are built.
-
-    It may find too much: it merges all calls of an operator, and takes a construct that it does not know to hand on
-    any of its parts. Each question is one search of a `FlowGraph`, in which a symbol stands between its uses and its
-    inputs, so that the time is in proportion to the size of the specification.
-    """
-
-    def __init__(self, formulas: CheckedFormulas) -> None:
-        self.formulas = formulas
-        self.nodes = list(formulas.walk(formulas.checked))
-        self.domains = [one for node in self.nodes if node.builtin in FUNCTIONS for one in node.sets]
-        self.inputs: dict[Node, list[tuple[Node, int]]] = defaultdict(list)
-        """For a parameter or variable, the expressions of which it can be the value ITSELF, or a MEMBER."""
-        self.arguments: dict[Node, list[Node]] = defaultdict(list)
-        """For a parameter, its operands in direct calls, and the calls to which its operator is passed."""
-        self.global_symbols = {
-            symbol for module in formulas.tree.modules.values() for symbol in module.follow("*[UID]")
-        }
-        # An OpArgNode is an operator that is passed as an argument.
-        passed = [symbol for node in self.nodes if node.tag == "OpArgNode" for symbol in self._list_called(node)]
-        for node in self.nodes:
-            self._record_inputs(node, passed)
-        for node in self.nodes:
-            self._record_assignment(node)
-
-    def _list_called(self, node: Node) -> list[Node]:
-        symbol = self.formulas.symbol_of(node)
-        return [symbol] if symbol is not None and symbol.tag == DEFINITION else []
-
-    def _record_inputs(self, node: Node, passed: list[Node]) -> None:
-        """Make the operands of a call inputs of its parameters, and the set of a quantifier one of its variable.
-
-        `passed` are the operators that are given as arguments: a call of a parameter may call any of them.
-        """
-        called = self._list_called(node)
-        for definition in called or (passed if node.operands and not node.builtin else []):
-            for parameter, operand in zip(definition.parameters, node.operands, strict=False):
-                self.inputs[parameter].append((operand, ITSELF))
-                self.arguments[parameter] += [operand] if called else []
-        for operator in node.iterfind("operands/OpArgNode"):
-            for definition in self._list_called(operator):
-                for parameter in definition.parameters:
-                    self.arguments[parameter].append(node)
-        # A `bound` is the `x \in S` of a quantifier; its last child is S.
-        for bound in node.iterfind("boundSymbols/bound"):
-            for parameter in bound.follow("FormalParamNodeRef"):
-                self.inputs[parameter].append((bound[-1], MEMBER))
-
-    def _record_assignment(self, node: Node) -> None:
-        """If a node is `x = e`, `x \\in e` or `x \\subseteq e`, perhaps primed, make e an input of the variable x.
-
-        The left side may be a parameter, or the variable of an instance, that stands for the variable.
-        """
-
-        def expand(part: Node) -> list[Node]:
-            """Return what a part of the left side may stand for, looking through primes, definitions and parameters."""
-            symbol = self.formulas.symbol_of(part)
-            if builtin := part.builtin:
-                return part.operands if builtin == "'" else []
-            inputs = [] if symbol is None or symbol.is_variable else self.inputs.get(symbol, [])
-            meanings = [] if symbol is None else self.formulas.meanings(symbol)
-            return [*part.findall("body/*"), *meanings, *(source for source, taken in inputs if taken == ITSELF)]
-
-        if (builtin := node.builtin) in ("=", "\\in", "\\subseteq"):
-            left, right = node.operands
-            for part in () if self._is_scalar(left) else self.formulas.walk([left], expand):
-                if (symbol := self.formulas.symbol_of(part)) is not None and symbol.is_variable:
-                    self.inputs[symbol].append((right, ITSELF if builtin == "=" else MEMBER))
-
-    def _is_scalar(self, node: Node) -> bool:
-        """Return whether a node is known to give a truth value, a number or a range of numbers."""
-        module, name = self.formulas.origin(node)
-        is_number = module in NUMERIC_MODULES or (module, name) == ("Sequences", "Len")
-        return is_number or node.builtin in PREDICATES
-
-    def find_compared_sets(self) -> tuple[list[Node], set[Node]]:
-        """Return the comparisons that may have a set `[S -> T]` with an empty S or T on both sides, and those sets.
-
-        For example, the value of `pair[1]` with no selection is a value of `pair` with one. If
-        `pair == <<[S -> T], 0>>`, the tuple uses up that selection, and `[S -> T]` is reached with none.
-        """
-        sets = (node for node in self.nodes if node.builtin == "$SetOfFcns")
-        suspects = {(node, ITSELF) for node in sets if not all(map(self._has_members, node.operands))}
-        if not suspects:
-            return [], set()
-        sides: dict[Node, list[Selected]] = {}  # for each comparison, the two values that it compares
-        for node in self.nodes:
-            if selections := COMPARISONS.get(node.builtin):
-                sides[node] = list(zip(node.operands, selections, strict=True))
-
-        def list_sources(value: Selected) -> list[Selected]:
-            expression, count = value
-            # Fewer selections can only find more, since a whole value contains its parts.
-            return self._list_sources(expression, min(count, MAX_SELECTIONS))
-
-        all_sides = [side for pair in sides.values() for side in pair]
-        graph = FlowGraph[Selected](all_sides, list_sources, suspects.__contains__)
-        uses = [node for node, pair in sides.items() if graph.reaching.issuperset(pair)]
-        compared = [side for use in uses for side in sides[use]]
-        return uses, {node for node, _ in graph.find_targets(compared)}
-
-    def _has_members(self, node: Node) -> bool:
-        """Return whether a set is evidently not empty, as `{a}`, `1..2` and BOOLEAN are."""
-        node = self.formulas.unfold(node)
-        if self.formulas.origin(node)[1] == "..":
-            low, high = map(self._read_literal, node.operands)
-            return low.isdecimal() and high.isdecimal() and int(low) <= int(high)
-        is_listed = (
-            node.operands if node.builtin == "$SetEnumerate" else re.match(r'{\s*["\w]', self._read_literal(node))
-        )
-        return bool(is_listed) or node.builtin in ("BOOLEAN", "SUBSET")
-
-    def _read_literal(self, node: Node) -> str:
-        """Return the text of a number, or of a constant's value in the configuration; else ""."""
-        node = self.formulas.unfold(node)
-        symbol = self.formulas.symbol_of(node)
-        return node.findtext("IntValue", "") if symbol is None else self.formulas.values.get(symbol, "").strip()
-
-    def _list_sources(self, node: Node, count: int) -> list[Selected]:
-        """Return the expressions from which a node takes its value, each with the selections that are then left.
-
-        `count` selections are to be made from the node's own value. A selector adds one, and a constructor uses one up.
-        """
-        if node.is_symbol:
-            sources = [(meaning, ITSELF) for meaning in self.formulas.meanings(node)] + self.inputs.get(node, [])
-            return [(source, count + more) for source, more in sources]
-        builtin, operands, domains = node.builtin, node.operands, node.sets
-        if self._is_scalar(node):
-            return []
-        if builtin in CHOICES:
-            return [(operand, count) for operand in operands]
-        # To compare such sets is to compare their operands. Their members are built from those of the operands.
-        if builtin in LAZY_SETS or self.formulas.origin(node) == ("Sequences", "Seq"):
-            return [(operand, max(count - 1, 1) if count else 0) for operand in operands]
-        if builtin in CONSTRUCTORS:
-            # TLC compares functions key by key. Only DOMAIN gives it the set of the keys as it was written.
-            keys = [(one, MEMBER) for one in domains if builtin in FUNCTIONS and not count]
-            return [(operand, max(count - 1, 0)) for operand in operands] + keys
-        if builtin == "DOMAIN":
-            return [(operands[0], ITSELF), *((one, ITSELF) for one in self.domains if not count)]
-        if builtin in SELECTORS:
-            return [(operands[0], count + 1)]
-        # A union or the like is a new set, which takes only the members of its operands.
-        if builtin in SET_OPERATORS:
-            return [(operand, max(count, 1)) for operand in operands]
-        if builtin == "UNION":
-            return [(operands[0], max(count, 1) + 1)]
-        # `CHOOSE x \in S : p` is a member of S, and `{x \in S : p}` has members of S.
-        if builtin in ("$BoundedChoose", "$SubsetOf"):
-            return [(domains[-1], count + 1 if builtin == "$BoundedChoose" else max(count, 1))]
-        if builtin or self.formulas.origin(node)[0] in ("Sequences", "Bags", "TLC"):  # TLC ignores their definitions
-            return [(part, 0) for part in (*operands, *domains)]
-        # What is left is a LET or a label, or else a name, whose value is its definition or one of its inputs.
-        if (symbol := self.formulas.symbol_of(node)) is None:
-            return [(body, count) for body in node.findall("body/*")]
-        return [(symbol, count)]
-
-    def find_edits(self) -> tuple[list[Node], set[Node]]:
-        """Return the operators of Sequences that may get `[[x \\in S |-> e] EXCEPT ...]`, and those EXCEPTs."""
-
-        def list_edited(value: Entered) -> Iterable[Entered]:
-            node, is_entered = value
-            is_edit = node.builtin == "$Except"
-            return [(node.operands[0], is_entered)] if is_edit else self._list_unevaluated(value)
-
-        edits = [(node, False) for node in self.nodes if node.builtin == "$Except"]
-        lazy = FlowGraph[Entered](edits, list_edited, lambda value: self._may_build_sequence(value[0])).reaching
-        causes = {node for node, _ in lazy.intersection(edits)}
-        if not causes:
-            return [], set()
-        operands: dict[Node, list[Entered]] = {}  # for each call of an operator of Sequences from another module
-        for call in self.nodes:
-            if self.formulas.origin(call)[0] == "Sequences" and call.span.module != "Sequences":
-                operands[call] = [(operand, False) for operand in self._list_sequence_operands(call)]
-        starts = [operand for group in operands.values() for operand in group]
-        graph = FlowGraph[Entered](starts, self._list_unevaluated, lambda value: value[0] in causes)
-        reached = [node for node, group in operands.items() if not graph.reaching.isdisjoint(group)]
-        return reached, {node for node, _ in graph.find_targets(starts)}
-
-    def _list_sequence_operands(self, node: Node) -> list[Node]:
-        return node.operands[:1] if self.formulas.origin(node)[1] == "Append" else node.operands
-
-    def _may_build_sequence(self, node: Node) -> bool:
-        """Return whether a node is `[x \\in S |-> e]`, unless S evidently has strings or model values."""
-        if node.builtin not in FUNCTIONS:
-            return False
-        domain = self.formulas.unfold(node.sets[0])
-        if literal := self._read_literal(domain):
-            return not any(map(str.isalpha, literal))
-        return domain.builtin != "$SetEnumerate" or domain.find("operands/StringNode") is None
-
-    def _list_unevaluated(self, value: Entered) -> list[Entered]:
-        """Return the expressions whose value a node hands on as it is. TLC evaluates that of a variable in full.
-
-        An operator that takes operators, such as a fold, serves values of all types, so its calls are kept apart: it is
-        *entered*, and its parameters then lead nowhere.
-        """
-        node, is_entered = value
-        if node.is_symbol:
-            if node in self.arguments:
-                return [] if is_entered else [(argument, False) for argument in self.arguments[node]]
-            sources = [*self.formulas.meanings(node), *(source for source, _ in self.inputs.get(node, []))]
-            return [(source, is_entered) for source in sources]
-        builtin, symbol = node.builtin, self.formulas.symbol_of(node)
-        if symbol is None or builtin:
-            return [] if builtin in PREDICATES else [(part, is_entered) for part in self.formulas.expand(node)]
-        origin, operands = self.formulas.origin(node), [(operand, is_entered) for operand in node.operands]
-        if symbol.is_variable or self._is_scalar(node) or origin == ("TLC", "TLCEval"):
-            return []
-        if origin[0] in ("Sequences", "TLC"):
-            return operands
-        # A definition in a LET is not entered, since it may use the parameters of the definition around it.
-        if is_entered or (symbol in self.global_symbols and node.find("operands/OpArgNode") is not None):
-            return [*operands, (symbol, True)]
-        return [(symbol, False)]
+def avoid_defects(workspace: Workspace, occurrences: Sequence[Occurrence]) -> list[str] | None:
+    """Rewrite the workspace, and return the options for Java; None if one of the defects cannot be avoided."""
+    edits = [edit for occurrence in occurrences for edit in occurrence.trigger.edits]
+    if not all(occurrence.is_avoidable for occurrence in occurrences) or not rewrite_spans(workspace, edits):
+        return None
+    return [occurrence.defect.java_option for occurrence in occurrences if occurrence.defect.java_option]

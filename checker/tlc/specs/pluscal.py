@@ -1,4 +1,4 @@
-"""Translates PlusCal algorithms that have no translation, and finds translations that differ from their algorithm.
+"""Translates PlusCal algorithms that have no translation, or one that differs from the algorithm.
 
 PlusCal is a pseudo-code that stands in a comment of a TLA+ module. A translator writes its TLA+ below that comment, and
 TLC checks only this translation. To see whether that is up to date, the algorithm is translated again, and the syntax
@@ -20,12 +20,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 from precede.checker.support.errors import EnvironmentProblem, SpecificationError
-from precede.checker.support.files import read_text, write_bytes
+from precede.checker.support.files import write_bytes
 from precede.checker.support.java import find_download_folder
 from .pluscal_map import ALGORITHM, ASSERTION_PLACE, MAPPING_PROGRAM, TRANSLATION, AlgorithmMap
+from .pluscal_names import require_clear_names
 from .spec_tools import Tools
 from .syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Level, Node, parse_module
-from .workspace import MAX_MODULE_BYTES, Module, Workspace
+from .workspace import Module, Workspace, read_tla_file
 
 FAIRNESS = "the fairness of Spec"
 MAX_CAUSE = 300
@@ -36,12 +37,14 @@ DIGEST_LENGTH = 16
 class Divergence(NamedTuple):
     """The translation in a `file` may not be that of its algorithm. `cause` says where they differ.
 
-    `is_only_fairness` says that only the fairness conditions differ, which matter for liveness alone.
+    `is_only_fairness` says that only the fairness conditions differ, which matter for liveness alone. `renewed` is
+    the module's text with a new translation; None if there is none, or the old one may be meant.
     """
 
     file: str
     cause: str
     is_only_fairness: bool = False
+    renewed: str | None = None
 
     @property
     def warning(self) -> str:
@@ -52,11 +55,32 @@ class Divergence(NamedTuple):
         return f"{text}; or, if it was edited by hand, remove the line BEGIN TRANSLATION"
 
 
+class OutdatedTranslations(Exception):
+    """The check must begin again, with the new `texts` of these modules."""
+
+    def __init__(self, texts: dict[str, str]) -> None:
+        super().__init__()
+        self.texts = texts
+
+    def renew(self, workspace: Workspace) -> None:
+        """Put the new translations into a workspace that has just been read."""
+        for name, text in self.texts.items():
+            workspace.modules[name].set_translation(text)
+
+
+def require_current_translations(divergences: list[Divergence]) -> None:
+    """Raise OutdatedTranslations if a translation is to be replaced."""
+    if texts := {Path(one.file).stem: one.renewed for one in divergences if one.renewed}:
+        raise OutdatedTranslations(texts)
+
+
 def translate_missing(tools: Tools, workspace: Workspace) -> list[str]:
     """Translate each algorithm that has no translation, and return the names of those files. Map all translations.
 
     Raises SpecificationError for a mistake in an algorithm.
     """
+    for module in workspace.modules.values():
+        require_clear_names(module)
     modules = [module for module in workspace.modules.values() if module.lacks_translation]
     for module in modules:
         module.set_translation(_translate(tools, workspace, module))
@@ -117,7 +141,7 @@ def _translate(tools: Tools, workspace: Workspace, module: Module, *options: str
         line = re.search(r"line (\d+)", cause)
         place = f"{module.path}:{line[1]}" if line else module.path
         raise SpecificationError(f"{place}: PlusCal: {cause[:MAX_CAUSE]}")
-    return read_text(file, "specification", MAX_MODULE_BYTES)
+    return read_tla_file(file)
 
 
 def _compare_translations(tools: Tools, workspace: Workspace, name: str) -> Divergence | None:
@@ -132,11 +156,17 @@ def _compare_translations(tools: Tools, workspace: Workspace, name: str) -> Dive
         return None
     renewed.modules[name].text = text
     old, new = (_read_definitions(tools, version, name) for version in (workspace, renewed))
-    if old is None or new is None:
+    if new is None:
         return Divergence(file, "the module cannot be parsed with a new translation")
+    if old is None:  # the rest of the module uses something that the algorithm has gained
+        return Divergence(file, "the module cannot be parsed with it", renewed=text)
     # A definition that only the old translation has is harmless: a definition that uses it differs too.
     changed = [defined for defined in new if old.get(defined) != new[defined]]
-    return Divergence(file, f"in {changed[0]}", is_only_fairness=changed == [FAIRNESS]) if changed else None
+    if not changed:
+        return None
+    # Fairness that the algorithm does not state may come from an option of the translator, which a new one would lose.
+    may_be_option = bool(old.get(FAIRNESS)) and not new.get(FAIRNESS)
+    return Divergence(file, f"in {changed[0]}", changed == [FAIRNESS], None if may_be_option else text)
 
 
 def _extract_translation(text: str) -> str:

@@ -20,7 +20,7 @@ from ..traces.tla_trace import TlaTrace
 from ..traces.trace_text import counterexample_lines
 from .spec_evidence import NO_FORMULAS
 from .spec_result import Remarks, SpecResult
-from .spec_setup import SpecRun
+from .spec_setup import NEVER_OUTSIDE, SpecRun
 
 
 def answer_questions(run: SpecRun, questions: Sequence[str], check: Callable[[SpecRun], SpecResult]) -> SpecResult:
@@ -60,6 +60,8 @@ def _read_answer(question: str, result: SpecResult) -> Answer:
     runs = f"runs of {result.spec.name}" + (f" with {result.config.name}" if result.config else "")
     if result.constraints:
         runs += f", within the constraint {join_with_and(result.constraints)}"
+    if result.failure and result.failure.name == NEVER_OUTSIDE:
+        runs += ", but the last state is outside it"
     if result.holds:
         runs += f" ({counted(result.distinct_states or 0, 'distinct state')})"
     runs, failure, trace = append_restrictions(runs, result.caveats), result.failure, result.trace

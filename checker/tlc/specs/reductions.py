@@ -5,10 +5,12 @@ Both are *reductions* in TLC's configuration. With `VIEW v`, states with the sam
 alike. It explores one state of each class, and so misses a violation that only another one leads to.
 
 After a search without an error, `spec_runner` calls `find_doubts`, and searches again without each doubted reduction.
+A SYMMETRY is always doubted.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import cache, partial
@@ -16,14 +18,14 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from ..common.values import TlaParseError, Value, format_value, map_leaves, parse_value
-from .checked_formulas import ASSERT, BEHAVIOUR, CONSTRAINTS, PROPERTIES, CheckedFormulas
+from .checked_formulas import ASSERT, BEHAVIOUR, CONSTRAINTS, PROPERTIES, STANDARD_MODULES, CheckedFormulas
 from .syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Node
+from .value_flow import MEMBER, ValueFlow
 
-SMALL_SEARCH = 10_000
-"""Up to this many states, a search without SYMMETRY is cheap. It finds what no sign shows, such as a biased CHOOSE."""
 ACTION_OPERANDS = {"$SquareAct": 0, "$AngleAct": 0, "$WF": 1, "$SF": 1}
 """The position of the action in `[A]_v`, `<<A>>_v`, `WF_v(A)` and `SF_v(A)`."""
 MAX_NESTING = 20
+MODEL_VALUE = re.compile(r"\w*[A-Za-z]\w*")
 
 
 class Doubt(NamedTuple):
@@ -36,10 +38,10 @@ class Doubt(NamedTuple):
     flaw: str = ""
 
 
-def find_doubts(formulas: CheckedFormulas, states: int) -> list[Doubt]:
-    """Return the doubts about the reductions of a search that found this many states, and no error."""
+def find_doubts(formulas: CheckedFormulas) -> list[Doubt]:
+    """Return the doubts about the reductions of a search that found no error."""
     view = _examine_view(formulas) if formulas.config.names("VIEW") else None
-    symmetry = _examine_symmetry(formulas, states) if formulas.config.names("SYMMETRY") else None
+    symmetry = Doubt("SYMMETRY", _find_asymmetry(formulas)) if formulas.config.names("SYMMETRY") else None
     return [doubt for doubt in (view, symmetry) if doubt]
 
 
@@ -174,8 +176,8 @@ def _find_primed_variable(formulas: CheckedFormulas, node: Node) -> Node | None:
     return symbol if symbol is not None and symbol.is_variable else None
 
 
-def _examine_symmetry(formulas: CheckedFormulas, states: int) -> Doubt | None:
-    """Look for constants that a permutation changes. `x = a \\/ x = b` is a doubt, and `x = a` alone a flaw."""
+def _find_asymmetry(formulas: CheckedFormulas) -> str:
+    """Return how a formula singles out a permuted value, as `x = a` does and `x = a \\/ x = b` does not; or ""."""
     sets = [
         _evaluate(formulas, operand)
         for node in formulas.walk(formulas.roots("SYMMETRY"))
@@ -185,16 +187,38 @@ def _examine_symmetry(formulas: CheckedFormulas, states: int) -> Doubt | None:
     groups = [sorted(group, key=format_value) for group in sets if isinstance(group, frozenset)]
     # Swapping neighbours generates all permutations of a group, so it is enough to try these.
     swaps = [{first: second, second: first} for group in groups for first, second in pairwise(group)]
-    is_doubtful = states <= SMALL_SEARCH or not groups or len(groups) < len(sets)
     for keywords in (PROPERTIES, (*BEHAVIOUR, *CONSTRAINTS)):
         named = dict(_iter_constants(formulas, formulas.roots(*keywords)))
         for value, node in named.items():
-            permuted = {_rename(value, swap) for swap in swaps}
-            if not permuted <= named.keys():
-                flaw = f"permutes {format_value(value)}, which is singled out at {formulas.locate(node)}"
-                return Doubt("SYMMETRY", flaw)
-            is_doubtful |= bool(permuted - {value})
-    return Doubt("SYMMETRY") if is_doubtful else None
+            if not {_rename(value, swap) for swap in swaps} <= named.keys():
+                return f"permutes {format_value(value)}, which is singled out at {formulas.locate(node)}"
+    choice = _find_biased_choice(formulas)
+    return "" if choice is None else f"permutes values of which CHOOSE singles out one at {formulas.locate(choice)}"
+
+
+def _find_biased_choice(formulas: CheckedFormulas) -> Node | None:
+    """Return a CHOOSE among values that may contain permuted ones."""
+    flow = ValueFlow(formulas)
+    symbols = (formulas.symbol_of(node) for node in formulas.walk(formulas.roots("SYMMETRY")))
+    texts = [formulas.values[symbol] for symbol in symbols if symbol is not None and symbol in formulas.values]
+    permuted = set(MODEL_VALUE.findall(" ".join(texts)))
+    constants = {symbol for symbol, text in formulas.values.items() if permuted.intersection(MODEL_VALUE.findall(text))}
+    choices = [
+        node
+        for node in flow.nodes
+        if node.builtin == "$BoundedChoose"
+        and node.span.module not in STANDARD_MODULES
+        and not _chooses_number(formulas, node)
+    ]
+    graph = flow.trace([(node.sets[0], MEMBER) for node in choices], lambda value: value[0] in constants)
+    return next((node for node in choices if (node.sets[0], MEMBER) in graph.reaching), None)
+
+
+def _chooses_number(formulas: CheckedFormulas, choice: Node) -> bool:
+    """Return whether the variable of a CHOOSE is an operand of arithmetic or of an order, as in a maximum."""
+    variables = choice.follow("boundSymbols/bound/FormalParamNodeRef")
+    numeric = (node for node in choice.iter("OpApplNode") if formulas.origin(node)[0] in ("Naturals", "Integers"))
+    return any(operand.symbol in variables for node in numeric for operand in node.operands)
 
 
 def _iter_constants(formulas: CheckedFormulas, roots: list[Node]) -> Iterator[tuple[Value, Node]]:

@@ -191,24 +191,35 @@ class _EvidenceCounter:
 
     @cached_property
     def _lack_of_behaviours(self) -> Count | None:
-        """The count 0 if no infinite behaviour is fair and within the constraints, so that all liveness holds."""
+        """The count 0 if a constraint has cut off behaviours, or none is fair, so that all liveness holds."""
+        if self.constraints and not self._is_all_within_constraints():
+            reason = f"the constraint {self.constraints} cuts off behaviours, any of which may violate liveness"
+            return Count(0, reason, "bound the actions of the specification instead")
         if has_fair_behaviour(self.reader, self.config):
             return None
         # No behaviour satisfies the probe. It mentions a variable, since TLC refuses constant temporal formulas.
         verdict = self._probe_property(f"<>[](<<{self.tree.variables[0]}>> = <<>>)")
         if verdict is not Verdict.HOLDS:
             return None
-        if self.constraints:
-            reason = f"no fair behaviour stays within the constraint {self.constraints}, so any liveness property holds"
-            return Count(0, reason, "bound the actions of the specification instead")
         reason = "no behaviour satisfies the fairness conditions of the specification, so any liveness property holds"
         return Count(0, reason, "check that their actions are part of the next-state action")
 
     def _is_any_step_allowed(self) -> bool:
         """Return whether some step that changes the state satisfies all constraints."""
+        return self._probe_property(self._write_always(f"~({self._constraint_on_steps})")) is Verdict.VIOLATED
+
+    def _is_all_within_constraints(self) -> bool:
+        """Return whether no initial state and no step is cut off. TLC checks properties also on those that are."""
+        conjuncts = [*self.config.names("CONSTRAINT"), self._write_always(self._constraint_on_steps)]
+        return self._probe_property(" /\\ ".join(conjuncts)) is Verdict.HOLDS
+
+    @property
+    def _constraint_on_steps(self) -> str:
         allowed = [f"{name}'" for name in self.config.names("CONSTRAINT")] + [*self.config.names("ACTION_CONSTRAINT")]
-        conjunction, variables = " /\\ ".join(allowed), ", ".join(self.tree.variables)
-        return self._probe_property(f"[][~({conjunction})]_<<{variables}>>") is Verdict.VIOLATED
+        return " /\\ ".join(allowed)
+
+    def _write_always(self, action: str) -> str:
+        return f"[][{action}]_<<{', '.join(self.tree.variables)}>>"
 
     def _probe_property(self, formula: str) -> Verdict:
         probe = self.search.with_only("PROPERTY", PROBE)

@@ -107,6 +107,8 @@ class SpecResult(JobResult):
     violation_count: int = 0
     holds_in_part: bool = False
     """Whether the verdict is "incomplete" only because some formulas have the count 0 in `evaluated`."""
+    is_overruled: bool = False
+    """Whether TLC has reported a violation that cannot be trusted."""
     verbose: bool = False
     """Whether the text has the whole explanation, and not only its reason."""
     tlc_code: int | None = None
@@ -189,7 +191,8 @@ class SpecResult(JobResult):
         if self.holds_in_part:
             return f"{self.stopped}. What was checked holds: {join_with_and(checked)}{within}"
         if self.stopped:
-            return self.stopped if self._is_explored else f"{self.stopped}; no violation was found so far"
+            is_final = self._is_explored or self.is_overruled
+            return self.stopped if is_final else f"{self.stopped}; no violation was found so far"
         if not self.has_behaviours:
             return "the assumptions; the configuration names no behaviour to explore"
         return join_with_and(checked) + within

@@ -2,8 +2,8 @@
 
 This is `precede tlc FILE.tla`. TLC's own answer is not always enough, so one check may run it several times:
 
-- If the specification may meet one of TLC's `known_defects`, a rewritten copy is searched. If it may meet that of
-  `cached_arguments`, a search without the cache must give the same result.
+- If the specification may meet one of TLC's `known_defects`, a second search avoids it. If none can, the result is
+  "incomplete".
 - VIEW and SYMMETRY let TLC merge states. That can fake a violation of liveness, or hide any violation (`reductions`),
   so a doubtful result is searched again without them.
 - A false postcondition has no counterexample, so a second search looks for its false part, and for a longest run.
@@ -22,7 +22,7 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Callable
+from collections.abc import Callable, Set
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
@@ -30,9 +30,9 @@ from functools import partial
 from pathlib import Path
 
 from precede.checker.core.trace.values import printable
-from precede.checker.support.errors import ModelError, PrecedeError, PropertyError
+from precede.checker.support.errors import ConfigurationError, ModelError, PrecedeError, PropertyError, UsageError
 from precede.checker.support.files import temporary_folder
-from precede.checker.support.java import HOW_TO_UPDATE
+from precede.checker.support.java import HOW_TO_UPDATE, LATEST_FIX
 from precede.checker.support.outputs import record_output, require_outputs
 from precede.checker.support.progress import join_with_and
 from precede.checker.support.shell import format_command
@@ -43,17 +43,17 @@ from ..common.output import ASSUMPTION_FALSE, LIVENESS_WITH_SYMMETRY, TlcOutput,
 from ..common.process import UNLIMITED_WALKS, OnProgress, TlcProcess, diagnose_incomplete
 from ..common.values import list_pairs
 from ..traces.findings import limit_findings
-from ..traces.tla_trace import Failure, TlaTrace, trace_from_output
+from ..traces.tla_trace import SPAN, Failure, TlaTrace, trace_from_output
 from . import pluscal, spec_errors
 from .aliased_states import extend_alias
-from .cached_arguments import CACHE_ISSUE, WITHOUT_CACHE, find_stale_argument, may_cache_wrongly
-from .checked_formulas import REDUCTIONS, CheckedFormulas
+from .candidates import list_other_specifications, list_unused_predicates
+from .checked_formulas import BEHAVIOUR, REDUCTIONS, CheckedFormulas
 from .checkpoints import Checkpoints
 from .counterexamples import CounterexampleBuilder
 from .explanation.passes import NoExplanation, NothingFalse, PropertyTrue
 from .explanation.postconditions import is_about_depth, repeat_search
 from .explanation.runner import explaining
-from .known_defects import find_defects, repair_defects
+from .known_defects import avoid_defects, find_defects
 from .nondeterminism import explain_nondeterminism
 from .reductions import Doubt, find_doubts
 from .spec_evidence import Evidence, collect_evidence
@@ -67,6 +67,7 @@ from .workspace import Workspace
 
 # Codes of TLC's messages.
 PROPERTY_ERROR_CODES = frozenset([2111, 2113, 2146])
+CHANGED_UNCHANGED = 2143
 IRRELEVANT_WARNINGS = (2401, 2776)
 TRACE_SPECIFICATIONS = ("*_TTrace_*", "SpecTE.*")
 """The files of -generateSpecTE, with a current and with the bundled TLC."""
@@ -99,9 +100,21 @@ def run_session(
     tools = Tools(run, on_progress)
     with temporary_folder("precede-tlc-") as folder, ThreadPoolExecutor() as background:
         try:
-            return create(tools, Workspace(run.spec, run.libraries, Path(folder)), background).check()
+            try:
+                return create(tools, Workspace(run.spec, run.libraries, Path(folder)), background).check()
+            except pluscal.OutdatedTranslations as outdated:
+                (renewed := Path(folder, "renewed")).mkdir()
+                workspace = Workspace(run.spec, run.libraries, renewed)
+                outdated.renew(workspace)
+                return create(tools, workspace, background).check()
         finally:
             tools.stopped = INTERRUPTED  # this ends what still runs in the background
+
+
+def _summarize(output: TlcOutput) -> tuple[object, ...]:
+    """Return what two searches have in common if they have found the same. The lines in their messages may differ."""
+    violated = SPAN.sub("", output.violated or "")
+    return output.kind, violated, output.distinct, output.generated, output.trace, ASSUMPTION_FALSE in output.codes
 
 
 class Session:
@@ -121,12 +134,17 @@ class Session:
         self.background = background
         self.announce = announce
         self.announce_violation = announce_violation
+        renewed = [module.path.name for module in workspace.modules.values() if module.translation]
         self.warnings = [
             f"{name} has no translation of its PlusCal algorithm; a copy was translated"
             for name in pluscal.translate_missing(tools, workspace)
         ]
         self._divergences = background.submit(pluscal.find_divergences, tools, workspace.copy())
-        self.setup = SpecSetup(run, workspace)
+        try:
+            self.setup = SpecSetup(run, workspace)
+        except UsageError:  # an option may name a definition that only a new translation has
+            pluscal.require_current_translations(self.divergences)
+            raise
         self.config = self.setup.config
         self.workers = tools.count_workers(self.config)
         self._formulas = self._start_parser()
@@ -137,10 +155,10 @@ class Session:
         self.evidence = Evidence()  # how often each formula was evaluated
         self.reductions = {keyword: name for keyword in REDUCTIONS for name in self.config.names(keyword)}
         """The name after VIEW and after SYMMETRY, by that keyword, as long as the result rests on it."""
-        self.caveats: list[str] = []
+        self.caveats = [f"in a new translation of the algorithm in {name}, whose own differs" for name in renewed]
         """The clauses that qualify the verdict in its own line. `warnings` are notes below the result."""
-        self.defect_warning: str | None = None
-        """Describes a defect of TLC that the specification may meet, and that could not be avoided."""
+        self.doubt: str | None = None
+        """Why TLC's answer cannot be trusted, such as a defect that could not be avoided."""
         self.counterexamples = CounterexampleBuilder(
             tools, self.search, background, lambda: self.formulas, self.warnings.append
         )
@@ -178,10 +196,22 @@ class Session:
         if self.workers < self.run.workers:
             self.warnings.append("one worker was used, since this TLC can miss violations of liveness with more")
         self.extend_alias()
-        process = self.tools.run_tlc(self.search, is_first=True, on_checkpoint=checkpoints.update_digest)
-        checkpoints.update_digest(process.output)
-        self._keep_files(process)
+        try:
+            process = self.tools.run_tlc(
+                self.search, is_first=True, on_checkpoint=checkpoints.update_digest, on_poll=self._poll_translations
+            )
+            checkpoints.update_digest(process.output)
+            self._keep_files(process)
+        finally:  # the search of a new translation replaces them
+            for output in self.run.passed.list_outputs(self.run.spec.parent):
+                record_output(output.path, output.kind)
+        pluscal.require_current_translations(self.divergences)
         return process
+
+    def _poll_translations(self) -> None:
+        """End the search of an outdated translation at once: it may have no end."""
+        if self._divergences.done():
+            pluscal.require_current_translations(self.divergences)
 
     def extend_alias(self) -> None:
         """Let the searches from now on print the variables too, if the configuration has an ALIAS."""
@@ -193,17 +223,22 @@ class Session:
         if "-generateSpecTE" in self.run.passed.once:
             for file in (file for pattern in TRACE_SPECIFICATIONS for file in self.workspace.folder.glob(pattern)):
                 self.warnings.append(f"TLC wrote {shutil.copy(file, self.run.spec.parent)}")
-        for output in self.run.passed.list_outputs(self.run.spec.parent):
-            record_output(output.path, output.kind)
         if (folder := process.output.checkpoint) and os.path.isdir(folder):
             option = format_command("-recover", os.path.normpath(folder))
             self.warnings.append(f"to go on from TLC's last checkpoint, repeat the command with {option}")
 
     def _conclude(self, process: TlcProcess, failure: Failure | None) -> SpecResult:
         # Each `_repeat_` replaces the first search by a more trustworthy one.
-        if repaired := self._repeat_without_defects(process):
-            process, failure = repaired, self._find_failure(repaired)
-        self._compare_without_cache(process)
+        process, failure = self._repeat_without_defects(process, failure)
+        is_about_fairness = failure.kind == "liveness" if failure else bool(self.config.names("PROPERTY"))
+        if any(is_about_fairness or not divergence.is_only_fairness for divergence in self.divergences):
+            self.doubt = "TLC checked a translation that differs from the PlusCal algorithm"
+        if failure and self.doubt and self.counterexamples.rejects_true_runs:
+            report = "an error" if failure.kind == "error" else f"a violation ({failure.title})"
+            return self._build_result(process, stopped=f"TLC reports {report}, but {self.doubt}")
+        if failure and self.doubt:
+            self.caveats.append(f"but {self.doubt}")
+        self._require_one_answer(process)
         if failure and (result := self._conclude_with_longest_run(process, failure)) is not None:
             return result
         if failure and self._may_be_due_to_symmetry(failure, process.output):
@@ -244,42 +279,61 @@ class Session:
         """The seconds after which a second search is given up."""
         return max(MIN_RECHECK_SECONDS, RECHECK_FACTOR * self.tools.seconds)
 
-    def _repeat_without_defects(self, first: TlcProcess) -> TlcProcess | None:
-        """If the specification may meet a defect of this TLC, return a search of a rewritten copy; else None."""
-        # All known defects need one of these operators. Looking for them in the text saves a run of the parser.
-        may_meet_one = self.workspace.mentions(r"(?<!\|)->|→|\bEXCEPT\b")
-        if not may_meet_one or not (first.finished or first.output.kind or first.output.errors) or self.tools.stopped:
-            return None
-        occurrences = find_defects(self.tools, self.workspace, self.formulas) if self.formulas else []
+    def _repeat_without_defects(
+        self, first: TlcProcess, failure: Failure | None, avoided: Set[int] = frozenset()
+    ) -> tuple[TlcProcess, Failure | None]:
+        """Return the search that avoids the defects which the `first` may have met, or that one if they made no
+        difference. Set `doubt` if they cannot be avoided. The issues in `avoided` are dealt with."""
+        if not (first.finished or failure) or self.tools.stopped or self.formulas is None:
+            return first, failure
+        found = find_defects(self.run.jar, self.workspace, self.formulas, first.output)
+        occurrences = [one for one in found if one.defect.issue not in avoided]
         if not occurrences:
-            return None
+            return first, failure
         warning = "; ".join(occurrence.describe() for occurrence in occurrences)
-        search = replace(self.search, workspace=self.workspace.copy())
-        if repair_defects(search.workspace, occurrences):
-            process = self.tools.run_tlc(search, patience=self.patience)
-            if process.finished or process.output.kind or ASSUMPTION_FALSE in process.output.codes:
-                self.workspace.modules = search.workspace.modules
+        is_error = failure is not None and failure.kind == "error"
+        is_symptom = any(occurrence.defect.symptom for occurrence in occurrences)
+        workspace = self.workspace.copy()
+        if (options := avoid_defects(workspace, occurrences)) is not None:
+            second = self.tools.run_tlc(replace(self.search, workspace=workspace, java_options=options), self.patience)
+            output = second.output
+            # An error may be due to the rewriting, unless the first search had one that the defect explains.
+            is_next_error = is_error and is_symptom and output.has_begun and not second.stopped
+            if second.finished or output.kind or ASSUMPTION_FALSE in output.codes or is_next_error:
+                if not is_error and _summarize(output) == _summarize(first.output):
+                    return first, failure
+                self.workspace.modules = workspace.modules
+                self.tools.java_options = [*self.tools.java_options, *options]
                 self._formulas = self._start_parser()
                 self.caveats.append(f"in a copy that was rewritten because {warning}")
-                return process
-        self.defect_warning = f"{warning}, and a search that avoids this failed"
-        return None
+                issues = {occurrence.defect.issue for occurrence in occurrences}
+                return self._repeat_without_defects(second, self._find_failure(second), avoided | issues)
+            warning += ", and a search that avoids this failed"
+        if is_symptom or not is_error:  # any other error is most likely the user's
+            self.doubt = f"{warning}; {HOW_TO_UPDATE}" if self.run.jar.sources < LATEST_FIX else warning
+        return first, failure
 
-    def _compare_without_cache(self, first: TlcProcess) -> None:
-        """Set `defect_warning` if this TLC's cache of arguments may have changed the result of the search."""
-        if not may_cache_wrongly(self.run.jar) or self.run.simulation or not first.finished:
+    def _require_one_answer(self, first: TlcProcess) -> None:
+        """Without a configuration, raise ConfigurationError if another specification may give another answer."""
+        if self.setup.config_file or not first.finished or self.tools.stopped or self.formulas is None:
             return
-        if not self.formulas or (argument := find_stale_argument(self.formulas)) is None:
-            return
-        search = replace(self.search, workspace=self.workspace.copy(), java_options=[WITHOUT_CACHE])
-        second = self.tools.run_tlc(search, patience=self.patience)
-        one, other = first.output, second.output
-        if not second.finished or one.kind != other.kind or (one.kind is None and one.distinct != other.distinct):
-            outcome = "gives another result" if second.finished else "did not finish"
-            self.defect_warning = (
-                f"this TLC can keep an outdated value of the argument at {self.formulas.locate(argument)} "
-                f"({CACHE_ISSUE}), and a search that avoids this {outcome}"
-            )
+        for name in list_other_specifications(self.formulas):
+            search = self.search.copy()
+            for keyword in BEHAVIOUR:
+                search.config.replace(keyword)
+            search.config.replace("SPECIFICATION", [name])
+            other = self.tools.run_tlc(search, self.patience)
+            # One that TLC cannot evaluate was not meant to be checked.
+            is_different = other.finished and bool(other.output.kind) != bool(first.output.kind)
+            if self.tools.stopped:
+                self.caveats.append(f"{name} may be the specification too, and was not checked")
+            elif is_different or other.stopped:
+                file, (assumed, *_) = self.run.spec.with_suffix(".cfg"), self.config.names("SPECIFICATION") or ["Next"]
+                raise ConfigurationError(
+                    f"{self.run.spec}: is {assumed} the specification, or {name}? The answer "
+                    f"{'depends' if is_different else 'may depend'} on it: write, for example, SPECIFICATION {name} "
+                    f"into {file}"
+                )
 
     def _conclude_without_failure(self, process: TlcProcess) -> SpecResult:
         """Return "holds" with its caveats, "incomplete", or a failure that a VIEW or SYMMETRY has hidden."""
@@ -287,7 +341,7 @@ class Session:
         is_evaluated = any(count.evaluated for count in self.evidence.counts.values())
         if (stopped and (self.tools.stopped or not is_evaluated)) or self.formulas is None:
             return self._build_result(process, stopped=stopped)
-        doubts = find_doubts(self.formulas, process.output.distinct or 0) if self.config.has_behaviours else []
+        doubts = find_doubts(self.formulas) if self.config.has_behaviours else []
         second = self._repeat_without(doubts) if doubts else None
         if second and (failure := self._find_failure(second)):
             for keyword, _ in doubts:
@@ -305,6 +359,9 @@ class Session:
                 else f"assuming that {keyword} {name} merges only equivalent states"
             )
         self.caveats += self.run.passed.list_caveats()
+        has_formulas = self.setup.config_file or self.config.names("INVARIANT") or self.config.names("PROPERTY")
+        if not has_formulas and not stopped and (predicates := list_unused_predicates(self.formulas)):
+            self.caveats.append(f"no invariant was checked: --invariant can name {join_with_and(predicates)}")
         if overridden := self.formulas.list_overridden_definitions():
             self.caveats.append(f"with {join_with_and(overridden)} overridden by the configuration")
         flaws = [] if confirmed else self._describe_flaws(doubts)
@@ -323,14 +380,11 @@ class Session:
 
     def _conclude_with_failure(self, process: TlcProcess, failure: Failure) -> SpecResult:
         """Return the result for a failure, after the checks that its kind needs."""
-        if self.defect_warning:
-            self.caveats.append(f"but {self.defect_warning}")
         confirmed = None
-        if self.run.simulation and failure.kind == "liveness":  # the counterexample may be wrong
+        if failure.kind == "liveness" and (self.run.simulation or self.config.names("VIEW")):  # the loop may be no run
             confirmed = confirm_violation(self.tools, self.search, process.output)
             if confirmed is None:
-                doubt = "TLC's simulation reported a violation of liveness, but a check of its run did not confirm it"
-                return self._build_result(process, stopped=self.tools.stopped or f"{doubt}; search without --simulate")
+                return self._build_result(process, stopped=self.tools.stopped or self._describe_unconfirmed_loop())
         else:
             verdict = f"error: {failure.location}" if failure.kind == "error" else f"violated: {failure.title}"
             verdict = f"TLC says {verdict}" if failure.kind == "liveness" else verdict
@@ -349,6 +403,12 @@ class Session:
         except PropertyTrue:
             return self._conclude_after_false_alarm(process, failure)
         return self._build_result(process, failure, trace)
+
+    def _describe_unconfirmed_loop(self) -> str:
+        doubt = "reported a violation of liveness, but a check of its run did not confirm it"
+        if self.run.simulation:
+            return f"TLC's simulation {doubt}; search without --simulate"
+        return f"with VIEW {self.reductions['VIEW']}, TLC {doubt}, and a search without the VIEW did not finish"
 
     def _conclude_after_false_alarm(self, process: TlcProcess, failure: Failure) -> SpecResult:
         """Return the violation of another property on the states of TLC's run; if there is none, "incomplete"."""
@@ -370,10 +430,7 @@ class Session:
         doubt = f"TLC reports a violation of the {failure.title}, but that is true on the run which TLC gives"
         if not self.run.jar.is_old:
             return f"{doubt}, so TLC or precede has a defect; --drop-in shows the run"
-        return (
-            f"{doubt}. This TLC gets some temporal formulas wrong, such as `(w \\in S) ~> P(w)` for a constant S: "
-            f"write `\\A w \\in S : []<>P(w)`, or use another TLC; {HOW_TO_UPDATE}"
-        )
+        return f"{doubt}. This TLC gets some temporal formulas wrong; {HOW_TO_UPDATE}"
 
     def _conclude_with_longest_run(self, process: TlcProcess, failure: Failure) -> SpecResult | None:
         """Return the result for a false postcondition, or for a property that stands in for one; else None."""
@@ -387,9 +444,8 @@ class Session:
             return None
         if may_stand_in and not (is_about_depth(formulas, failure) and self.run.jar.knows_keyword("POSTCONDITION")):
             return None
-        caveats = [f"but {self.defect_warning}"] if self.defect_warning else []
         if is_postcondition:
-            self.announce_violation("; ".join([failure.title, *self.caveats, *caveats]))
+            self.announce_violation("; ".join([failure.title, *self.caveats]))
         locate = self.counterexamples.locate_briefly
         try:
             with explaining(self.tools, round(2 * self.patience)):  # it may search twice
@@ -404,7 +460,6 @@ class Session:
             return None
         if not run and not is_postcondition:
             return None
-        self.caveats += caveats
         if not run:
             return replace(self._build_result(process, failure), false_parts=limit_findings(findings))
         run = replace(run, why=limit_findings(findings), deepest_states=count, hints=self.run.hints)
@@ -433,10 +488,6 @@ class Session:
         """
         process = self._repeat_without([Doubt("VIEW")])
         if not process.finished:
-            self.warnings.append(
-                "the loop may close only in the VIEW, and a search without the VIEW did not finish; "
-                "check that what it hides cannot end the loop"
-            )
             return None
         self.warnings.append(
             "with a VIEW, TLC's check of liveness failed, which it can do wrongly; "
@@ -484,6 +535,7 @@ class Session:
             caveats=tuple(self.caveats),
             violations=tuple(violations),
             violation_count=output.violation_count if failure else 0,
+            is_overruled=failure is None and bool(output.kind or (self.doubt and output.errors)),
             verbose=run.verbose,
             checks_deadlock=self.search.checks_deadlock,
             has_behaviours=config.has_behaviours,
@@ -571,16 +623,15 @@ class Session:
         """Return why a complete search without an error does not show that all formulas hold; or None."""
         if LIVENESS_WITH_SYMMETRY in output.warnings and output.distinct:
             return "with SYMMETRY, TLC can miss violations of liveness"
-        # Fairness has no effect on invariants and deadlock.
-        if any(not divergence.is_only_fairness or self.config.names("PROPERTY") for divergence in self.divergences):
-            return "TLC checked a translation that differs from the PlusCal algorithm"
         if self.formulas is None:
             unknown = "its parser did not export the formulas, so it is unknown what was checked"
             return self.tools.stopped or f"TLC found no error, but {unknown}"
         if nondeterminism := explain_nondeterminism(self.formulas):
             return nondeterminism
-        if self.defect_warning:
-            return f"{self.defect_warning}; {HOW_TO_UPDATE}"
+        if self.doubt:
+            return self.doubt
+        if CHANGED_UNCHANGED in output.warnings:
+            return "an action changes a variable that it also lists as UNCHANGED, so TLC left those steps out"
         self.evidence = collect_evidence(self.tools, self.search, output, self.formulas.tree)
         return self.tools.stopped or self.evidence.explain_lack()
 

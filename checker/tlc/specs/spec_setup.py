@@ -13,7 +13,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from precede.checker.support.errors import ConfigurationError, EnvironmentProblem, UsageError
-from precede.checker.support.files import read_text
 from precede.checker.support.java import HOW_TO_UPDATE, Jar
 from ..common.config_file import KEYWORDS, PLAIN_VALUE, ConfigFile, blank_spans
 from ..common.process import Simulation
@@ -21,10 +20,15 @@ from ..common.values import NAME
 from ..traces.messages import NO_MESSAGES
 from ..traces.tla_trace import NO_HINTS, MessageHints
 from .tlc_options import PassedOptions
-from .workspace import MAX_MODULE_BYTES, Module, Workspace
+from .workspace import Module, Workspace, read_tla_file
 
 NEWER_KEYWORDS = ("POSTCONDITION", "_PERIODIC", "_RL_REWARD", "_POSSIBLE")
+NEVER_OUTSIDE = "PrecedeNeverOutside"
 NUMERIC_VALUE = re.compile(r"[-+*\d\s.,{}()<>]+")
+DEFINITION = re.compile(r"^(\w+)\s*==(.*(?:\n[ \t].*)*)", re.MULTILINE)
+"""A definition without parameters, with its indented lines."""
+INIT_AND_NEXT = re.compile(r"[\s/\\]*Init\s*/\\\s*\[\]\s*\[\s*Next\s*\]_")
+ANY_SPECIFICATION = re.compile(r"[\s/\\]*\w.*?/\\\s*\[\]\s*\[", re.DOTALL)
 EMBEDDED_CONFIG = re.compile(r"^-{4,}\s*CONFIG\s+\w+\s*-{4,}(.*?)^={4}", re.MULTILINE | re.DOTALL)
 
 
@@ -93,15 +97,24 @@ class SpecSetup:
             others = (run.spec.parent / file, Path(f"{file}.cfg"), run.spec.parent / f"{file}.cfg")
             file = next(filter(os.path.isfile, others), file)
         if file.suffix != ".tla" and (run.config or file.exists()):
-            return file, read_text(file, "configuration", MAX_MODULE_BYTES)
+            return file, read_tla_file(file, "configuration")
         source = workspace.modules[workspace.root].text
         if embedded := EMBEDDED_CONFIG.search(source):
             return run.spec, "\n" * source.count("\n", 0, embedded.start(1)) + embedded[1]
         if run.config:
             raise UsageError(f"--config {run.config}: name a configuration, not a module")
-        if workspace.locate_definition("Spec"):
+        has_actions = workspace.locate_definition("Init") and workspace.locate_definition("Next")
+        formulas = [
+            name
+            for module in workspace.list_extended()
+            for name, body in DEFINITION.findall(workspace.read_source(module))
+            if re.match(INIT_AND_NEXT if has_actions else ANY_SPECIFICATION, body) and name not in run.properties
+        ]
+        if workspace.locate_definition("Spec", workspace.list_extended() if formulas else ()):
             text = "SPECIFICATION Spec"
-        elif workspace.locate_definition("Init") and workspace.locate_definition("Next"):
+        elif formulas:
+            text = f"SPECIFICATION {formulas[0]}"
+        elif has_actions:
             text = "INIT Init NEXT Next"
         elif workspace.mentions(r"\bVARIABLES?\b"):
             raise ConfigurationError(f"{file} is missing, and {run.spec} defines no Spec: name a file with --config")
@@ -176,8 +189,8 @@ class SpecSetup:
             for keyword in ("PROPERTY", "POSTCONDITION", "_POSSIBLE"):
                 config.replace(keyword)
             workspace.define(f"PrecedeNever == ~({question})", f"--possible {question}")
-            config.replace("INVARIANT", ["PrecedeNever"])
             self._expressions["PrecedeNever"] = f"~({question})"
+            config.replace("INVARIANT", [*self._define_outside(question), "PrecedeNever"])
             return
         for keyword, formulas in (("INVARIANT", self.run.invariants), ("PROPERTY", self.run.properties)):
             if formulas:
@@ -185,6 +198,18 @@ class SpecSetup:
         for text in self.run.passed.invariants:
             known = config.names("INVARIANT")
             config.replace("INVARIANT", [*known, self._name_formula("INVARIANT", text, len(known) + 1)])
+
+    def _define_outside(self, question: str) -> list[str]:
+        """Return the name of an invariant that fails where the question is true outside the state constraints.
+
+        There is none without a constraint, or if TLCGet may give that another value in an invariant.
+        """
+        constraints = self.config.names("CONSTRAINT")
+        if not constraints or self.workspace.mentions(r"\bTLCGet\b"):
+            return []
+        inside = " /\\ ".join(constraints)
+        self.workspace.define(f"{NEVER_OUTSIDE} == ~(({question}) /\\ ~({inside}))", f"--possible {question}")
+        return [NEVER_OUTSIDE]
 
     def _check_message_variables(self) -> None:
         variables = self.run.hints.variable

@@ -97,6 +97,8 @@ class Tools:
         self.stopped: str | None = None
         self.omissions: dict[str, str] = {}
         """For each part of the result that is missing because a further run of TLC failed, the first note on that."""
+        self.java_options: Sequence[str] = ()
+        """The options of Java with which every further run of TLC avoids a defect."""
         self.explanation_ends = 0.0
         """The value of `seconds` at which the explanation in progress is given up."""
         self._started = time.monotonic()
@@ -111,10 +113,9 @@ class Tools:
         self.omissions.setdefault(part, f"{part}: {cause}"[:MAX_NOTE])
 
     def count_workers(self, config: ConfigFile) -> int:
-        """Return the number of TLC's threads: one if this TLC could miss violations of liveness with more."""
-        if config.names("PROPERTY") and not supports_parallel_liveness(self.run.jar.path):
-            return 1
-        return self.run.workers
+        """Return the number of TLC's threads: one if this TLC could miss violations with more."""
+        is_at_risk = config.names("PROPERTY") or "-dfid" in self.run.passed.given
+        return 1 if is_at_risk and not supports_parallel_liveness(self.run.jar.path) else self.run.workers
 
     def run_tlc(
         self,
@@ -122,10 +123,12 @@ class Tools:
         patience: float | None = None,
         is_first: bool = False,
         on_checkpoint: Callable[[TlcOutput], None] = lambda output: None,
+        on_poll: Callable[[], None] = lambda: None,
     ) -> TlcProcess:
         """Run TLC for the time that is left. Giving up earlier, after `patience` seconds, does not set `stopped`.
 
-        Only the run that `is_first` writes the files that the options and the specification ask for.
+        Only the run that `is_first` writes the files that the options and the specification ask for. An
+        exception from `on_poll`, which is called several times a second, ends the run.
         Raises EnvironmentProblem for a probe search that would repeat the specification's commands.
         """
         run, workspace, config = self.run, search.workspace, ConfigFile(search.config.text)
@@ -144,7 +147,11 @@ class Tools:
         options += [*(run.passed.search if search.may_count_coverage else ()), *(run.passed.once if is_first else ())]
         is_long_liveness = search.may_count_coverage and search.config.names("PROPERTY") and not run.simulation
         java_options = [*JAVA_OPTIONS, *(() if is_long_liveness else [FREQUENT_PROGRESS_OPTION]), *run.passed.java]
-        java_options += [*search.java_options, f"-DTLA-Library={os.pathsep.join(map(str, folders))}"]
+        java_options += [
+            *self.java_options,
+            *search.java_options,
+            f"-DTLA-Library={os.pathsep.join(map(str, folders))}",
+        ]
         if search.is_probe and not search.is_long:
             java_options = [*(word for word in java_options if not COLLECTOR.fullmatch(word)), *QUICK_START_OPTIONS]
         workers = 1 if search.is_probe else self.count_workers(search.config)
@@ -161,6 +168,7 @@ class Tools:
         sources = {name: module.code for name, module in workspace.modules.items()}
         process.output.read_source = lambda module: sources.get(module, "")
         process.output.on_checkpoint = on_checkpoint
+        process.find_stop = on_poll
         if search.is_probe:
             process.output.max_printed = MAX_PROBE_LINES
             process.find_stop = lambda: self.stopped

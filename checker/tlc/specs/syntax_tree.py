@@ -10,12 +10,14 @@ refers to the declaration of x.
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from enum import IntEnum
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple, cast
 from xml.etree import ElementTree
 
+from ..common.config_file import blank_spans
 from ..common.coverage import source_span
 from .flow_graph import iter_reachable
 from .spec_tools import Tools
@@ -213,21 +215,41 @@ def read_node(workspace: Workspace, node: Node) -> str:
 
 
 def rewrite_nodes(workspace: Workspace, edits: Iterable[tuple[Node, str]]) -> bool:
-    """Replace the text of each node by a template, in which {} is the old text. Return False if one is in a jar.
+    """Replace the text of each node by a template, as `rewrite_spans` does."""
+    return rewrite_spans(workspace, {node.span: template for node, template in edits}.items())
 
-    The old text and what follows it keep their columns, on which the meaning of bulleted lists depends.
-    Each template adds two line breaks, which `Workspace.locate` takes into account.
+
+def rewrite_spans(workspace: Workspace, edits: Iterable[tuple[Span, str]]) -> bool:
+    """Replace the text of each span by a template, in which {} is the old text. Return False if one is in a jar.
+
+    One span may contain another. The old text and what follows it keep their columns, on which the meaning of bulleted
+    lists depends. So each insertion ends with a line break, which `Workspace.locate` takes into account.
     """
-    templates = {node.span: template for node, template in edits}
-    if any(span.module not in workspace.modules for span in templates):
+    # From the outside in, so that the insertions at one position can be put into the right order.
+    ordered = sorted(set(edits), key=lambda edit: (*edit[0][:3], -edit[0].last_line, -edit[0].last_column, edit[1]))
+    if any(span.module not in workspace.modules for span, _ in ordered):
         return False
-    for span in sorted(templates, reverse=True):  # from the end, so that the other spans stay valid
-        module = workspace.modules[span.module]
-        lines = module.text.expandtabs().split("\n")
-        before = "\n".join([*lines[: span.line - 1], lines[span.line - 1][: span.column - 1]])
-        after = "\n".join([lines[span.last_line - 1][span.last_column :], *lines[span.last_line :]])
-        whole = "\n".join(lines)
-        old = "\n" + " " * (span.column - 1) + whole[len(before) : len(whole) - len(after)]
-        module.text = before + templates[span].format(old) + "\n" + " " * span.last_column + after
-        module.breaks += [span.last_line, span.line]
+    lines = {span.module: workspace.modules[span.module].text.expandtabs().split("\n") for span, _ in ordered}
+    insertions: dict[tuple[str, int, int], str] = defaultdict(str)
+    for span, template in ordered:
+        before, keeps_text, after = template.format("\0").partition("\0")
+        end = span.module, span.last_line, span.last_column
+        insertions[span.module, span.line, span.column - 1] += before
+        insertions[end] = after + insertions[end]
+        if not keeps_text:
+            _blank_span(lines[span.module], span)
+    for (name, line, offset), text in sorted(insertions.items(), reverse=True):  # from the end, so that all stay valid
+        if text:
+            old = lines[name][line - 1]
+            lines[name][line - 1] = f"{old[:offset]}{text}\n{' ' * offset}{old[offset:]}"
+            workspace.modules[name].breaks.append(line)
+    for name, edited in lines.items():
+        workspace.modules[name].text = "\n".join(edited)
     return True
+
+
+def _blank_span(lines: list[str], span: Span) -> None:
+    for number in range(span.line, span.last_line + 1):
+        line = lines[number - 1]
+        start = span.column - 1 if number == span.line else 0
+        lines[number - 1] = blank_spans(line, [(start, span.last_column if number == span.last_line else len(line))])

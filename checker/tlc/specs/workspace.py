@@ -7,6 +7,7 @@ missing. `Workspace.locate` maps a line of a copy back to the user's file, for e
 
 from __future__ import annotations
 
+import io
 import os
 import re
 import shutil
@@ -20,7 +21,7 @@ from functools import lru_cache
 from pathlib import Path
 
 from precede.checker.support.errors import EnvironmentProblem, SpecificationError
-from precede.checker.support.files import read_text
+from precede.checker.support.files import read_bytes
 from ..common.config_file import blank, blank_comments, blank_spans
 from .pluscal_map import ALGORITHM, TRANSLATION, AlgorithmMap
 
@@ -247,8 +248,17 @@ def _extract_code(text: str) -> str:
     return code
 
 
+def read_tla_file(path: Path, description: str = "specification") -> str:
+    """Return the text of a module or a configuration. Raises EnvironmentProblem.
+
+    A byte that is not UTF-8 becomes an escape, which is harmless in a comment, and a syntax error anywhere else.
+    """
+    data = io.BytesIO(read_bytes(path, description, MAX_MODULE_BYTES))
+    return io.TextIOWrapper(data, encoding="utf-8-sig", errors="backslashreplace").read()
+
+
 def _read_module(path: Path) -> Module:
-    text = read_text(path, "specification", MAX_MODULE_BYTES)
+    text = read_tla_file(path)
     header = HEADER.search(text)
     if header is None:
         raise SpecificationError(f"{path}:1: not a TLA+ module: it has no line ---- MODULE {path.stem} ----")

@@ -259,7 +259,10 @@ class FormulaReports:
         (body,), (bounds, bindings) = node.operands, self.write_bounds(node)
         is_nested = body.builtin == node.builtin  # its variables join those on this line
         report = write_sequence(bindings, (self._write_causes if is_nested else self._write_operand)(body, goal))
-        return write_if(f"\\E {bounds} : {self._write_attempt(body, goal, report)}", "TRUE")
+        # The case may be there only because a bound of its interval has moved.
+        intervals = [one for one in node.sets if self.companions.formulas.origin(one)[1] == ".."]
+        ends = [self.values.write_term(end) for one in intervals for end in one.operands if end.level >= Level.STATE]
+        return write_if(f"\\E {bounds} : {self._write_attempt(body, goal, write_sequence(report, *ends))}", "TRUE")
 
     def _write_cases(self, node: Node, goal: Goal) -> str:
         """Report on the first few cases of a true `\\A` or a false `\\E`, and count all.

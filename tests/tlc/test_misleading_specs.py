@@ -1,0 +1,161 @@
+"""Small specifications on which plain TLC misleads, by a defect or by a doubtful default, get the right verdict.
+
+They use the selected TLC, so TLA2TOOLS_JAR runs them with a current one.
+"""
+
+from __future__ import annotations
+
+import shlex
+import zipfile
+from pathlib import Path
+
+import pytest
+
+import precede
+from precede.checker.cli import run
+from precede.checker.support.errors import ConfigurationError, SpecificationError
+from precede.checker.support.java import LATEST_FIX, Jar, select_jar
+from precede.checker.tlc.specs import spec_runner
+from precede.checker.tlc.specs.known_defects import DEFECTS, NOT_FIXED
+from precede.checker.tlc.specs.pluscal_names import require_clear_names
+from precede.checker.tlc.specs.workspace import Module
+from tests.common.support.java import needs_java
+
+CASES = Path(__file__).parents[1] / "cases" / "tla" / "misleading"
+ROWS = {
+    "Totals.tla --no-deadlock": (12, "violated: invariant Conserved"),
+    "Stage.tla": (12, "violated: property Refines"),
+    "Stamp.tla --invariant NotAhead": (12, "violated: invariant NotAhead"),
+    "Links.tla --invariant Small": (12, "violated: invariant Small"),
+    "Gate.tla --invariant Closed": (12, "violated: invariant Closed"),
+    "Depth.tla": (0, "holds: Small and no deadlock, within the constraint Bound"),
+    "Via.tla": (0, "holds: no deadlock"),
+    "Relay.tla --invariant Small --no-deadlock": (12, "violated: invariant Small"),
+    "Leads.tla --property AllEnd --no-deadlock": (0, "holds: AllEnd"),
+    "Edit.tla --invariant NoNine": (12, "violated: invariant NoNine"),
+    "Maps.tla --invariant Differ": (12, "violated: invariant Differ"),
+    "Windows.tla --invariant Differ": (12, "violated: invariant Differ"),
+    "Nobody.tla --property Recovers": (0, "holds: Recovers"),
+    "Retry.tla": (3, "the constraint Bound cuts off behaviours"),
+    "Boss.tla": (12, "in a second search without SYMMETRY Perms"),
+    r"Boss.tla --possible '\E n \in holder : n # Boss'": (12, r"possible: \E n \in holder : n # Boss"),
+    "Mended.tla --invariant Small": (0, "holds: Small and no deadlock; in a new translation"),
+    "Mended.tla --possible 'n = 3'": (12, "never"),
+    "Lamp.tla --property Returns": (0, "SPECIFICATION FairSpec was assumed"),
+    "Lamp.tla": (0, "holds: no deadlock; no invariant was checked: --invariant can name TypeOK"),
+    "Wake.tla --invariant OnlyFirst": (150, "the parameter k of the macro visit"),
+    "Local.tla --invariant AtMostOne": (150, "n in the procedure raise is ambiguous"),
+    "Twice.tla --invariant Covered": (3, "changes a variable that it also lists as UNCHANGED"),
+    "Cursor.tla --invariant NoneLost --no-deadlock": (12, "`cursor' = 2` ran in step 2, `Skip`"),
+    "Seats.tla --possible 'visits = 4'": (0, "within the constraint Bound, but the last state is outside it"),
+}
+"""The exit code and some words of the answer."""
+IN_CI = ("Totals", "Stamp", "Links", "Gate", "Depth", "Retry", "Wake", "Local", "Twice", "Mended.tla --invariant")
+
+
+@pytest.fixture(autouse=True)
+def folder(monkeypatch):
+    monkeypatch.chdir(CASES)
+
+
+@pytest.fixture
+def impatient(monkeypatch):
+    """Give a second search up after three seconds."""
+    monkeypatch.setattr(spec_runner, "MIN_RECHECK_SECONDS", 3)
+    monkeypatch.setattr(spec_runner, "RECHECK_FACTOR", 0)
+
+
+@needs_java
+@pytest.mark.external
+@pytest.mark.parametrize(
+    "line", [line if line.startswith(IN_CI) else pytest.param(line, marks=pytest.mark.release_only) for line in ROWS]
+)
+def test_the_verdict_is_right(line, capsys):
+    code = run(["tlc", *shlex.split(line)])
+    printed = " ".join("".join(capsys.readouterr()).split())
+    assert code == ROWS[line][0] and ROWS[line][1] in printed, printed
+
+
+@needs_java
+@pytest.mark.external
+@pytest.mark.parametrize(
+    ("file", "formula"),
+    [
+        ("Capped.tla", {"invariant": "Small"}),
+        pytest.param("Fair.tla", {"property": "Never"}, marks=pytest.mark.release_only),
+    ],
+)
+def test_a_defect_without_a_rewriting_is_incomplete_and_a_current_tlc_refuses(file, formula):
+    result = precede.tlc(file, **formula)
+    if select_jar().is_old:
+        assert result.exit_code == 3 and "precede tlc --install" in result.stopped
+        assert "no violation was found" not in " ".join(str(result).split())
+    else:
+        assert result.verdict == "error"
+
+
+@needs_java
+@pytest.mark.external
+@pytest.mark.release_only
+def test_a_loop_that_closes_only_in_the_view_is_no_violation(impatient):
+    result = precede.tlc("Rounds.tla")
+    assert result.exit_code == 3 and "with VIEW View, TLC reported a violation of liveness" in result.stopped
+
+
+@needs_java
+@pytest.mark.external
+def test_two_specifications_are_a_question_only_if_the_answer_depends_on_it(tmp_path):
+    file = tmp_path / "Lamp.tla"
+    file.write_text((CASES / "Lamp.tla").read_text().replace("TypeOK ==", "Spec == Init /\\ [][Next]_x\nTypeOK =="))
+    with pytest.raises(ConfigurationError, match="is Spec the specification, or FairSpec"):
+        precede.tlc(file, property="Returns")
+    assert precede.tlc(file, invariant="x < 3").holds
+    file.with_suffix(".cfg").write_text("SPECIFICATION FairSpec")
+    assert precede.tlc(file, property="Returns").holds
+
+
+@needs_java
+@pytest.mark.external
+@pytest.mark.release_only
+def test_an_invariant_that_only_the_edited_algorithm_defines_is_checked(tmp_path):
+    text = (CASES / "Mended.tla").read_text().replace("n = 0;", "n = 0, top = 2;\ndefine Low == n <= top end define;")
+    (tmp_path / "Mended.tla").write_text(text.replace("Small == n <= 2", "Small == Low"))
+    assert precede.tlc(tmp_path / "Mended.tla", invariant="Low").holds
+
+
+def write_jar(file: Path, built: str, *classes: str) -> Jar:
+    with zipfile.ZipFile(file, "w") as archive:
+        archive.writestr("META-INF/MANIFEST.MF", f"Implementation-Version: 2.0 {built}\n")
+        for name in classes:
+            archive.writestr(f"tlc2/{name}.class", "class")
+    return Jar(file)
+
+
+def test_a_late_build_of_the_stable_branch_has_the_old_defects(tmp_path):
+    stable = write_jar(tmp_path / "stable.jar", "2024-08-05", "tool/impl/Tool")
+    current = write_jar(tmp_path / "current.jar", "2026-04-29", "tool/impl/Tool", "module/TLCGetSet")
+    assert {615, 726, 1302} <= {defect.issue for defect in DEFECTS if defect.affects(stable)}
+    assert {defect.issue for defect in DEFECTS if defect.affects(current)} == {1407, 1432, 819}
+    assert max(defect.fixed for defect in DEFECTS if defect.fixed != NOT_FIXED) == LATEST_FIX
+
+
+ALGORITHMS = {
+    "macro a() { with (j = 1; k \\in S) { x := k } } macro b() { a() } macro c(k) { b() }": "k of the macro c",
+    "macro a() begin with j \\in {1, 2}, k = j do x := k end with end macro; macro c(k) begin a() end macro": "k of",
+    "macro a(k) { with (j \\in S) { x := k } } macro c(k) { a(k) }": None,
+    "macro a() { with (j \\in {i \\in S : \\E m \\in S, k \\in S : k = i}) { x := j } } macro c(i) { a() }": None,
+    "procedure p(n) { A: skip } procedure q() variable m, n; { B: skip } procedure r() { C: x := n }": "procedure r",
+    "macro up() { n := 1 } procedure p(n) { A: skip } procedure q(n) { B: skip } procedure r() { C: up() }": "ambig",
+    "procedure p(n) { A: n := 1 } procedure q(n) { B: n := 2 } procedure r() { C: x := [n |-> x.n] }": None,
+    "variable n; procedure p(n) { A: skip } procedure q(n) { B: skip } procedure r() { C: n := 1 }": None,
+}
+
+
+@pytest.mark.parametrize("text", ALGORITHMS)
+def test_a_name_of_an_algorithm_is_refused_if_it_is_captured_or_ambiguous(text):
+    module = Module(Path("A.tla"), f"(* --algorithm a {{ {text} }} *)")
+    if ALGORITHMS[text] is None:
+        require_clear_names(module)
+    else:
+        with pytest.raises(SpecificationError, match=ALGORITHMS[text]):
+            require_clear_names(module)
