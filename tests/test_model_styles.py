@@ -12,7 +12,9 @@ from pathlib import Path
 import pytest
 
 import precede
+from precede.checker.core.problem_options import build_problem
 from precede.checker.support.errors import SpecificationError
+from precede.checker.tlc.cross_check.specification import generate_modules
 from tests.common.support.model_styles import SCOPES, STYLES, write_original, write_version
 from tests.common.support.sampling import SEED, draw_cases
 from tests.common.support.slow_cases import sweep_except
@@ -81,10 +83,7 @@ def find_origin(line, version):
 
 def list_empty_operators(file):
     """Translate a model into TLA+, and return the operators that are defined as the empty set."""
-    folder = file.parent / "specification"
-    precede.tlc(str(file), **BOUNDS, write_spec=folder)
-    [configuration] = folder.glob("*.cfg")
-    module = configuration.with_suffix(".tla").read_text(encoding="utf-8")
+    [module] = generate_modules(build_problem(str(file), **BOUNDS)).values()
     return re.findall(r"^(\w+)(?:\(.*\))? ==\s+\{\}$", module, re.MULTILINE)
 
 

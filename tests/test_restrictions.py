@@ -212,6 +212,8 @@ def test_a_proof_lists_its_restrictions():
     assert stated(precede.prove("null", property="Delivery"), 1) == ["CausalOrder was not checked"]
 
 
+@needs_java
+@pytest.mark.external
 def test_a_written_module_says_what_it_omits():
     [clause] = precede.tlc("null", write_spec="out").json["restrictions"]
     assert "omits assertions" in clause and clause in " ".join(str(precede.tlc("null", write_spec="out")).split())

@@ -12,6 +12,7 @@ TLC's own output and exit code.
 from __future__ import annotations
 
 import os
+import time
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from contextlib import suppress
@@ -60,8 +61,8 @@ if TYPE_CHECKING:
 DEFAULT_DEPTH = 100
 MAX_DEPTH = 60_000
 """TLC takes no longer runs than 65,535 states."""
-SUPPLIED_SENDS = 3
-"""The default bound for a generated or user-written specification, whose states are compared one by one."""
+DEFAULT_SENDS = 3
+"""The bound whose states are compared one by one, before random walks with more sends."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -121,14 +122,18 @@ class TlcOptions(RunOptions, ProblemOptions):
     sends: int | None = option_like(
         ProblemOptions,
         "sends",
-        help="Sends in the whole run, at most: by default 3 for your own model, else 4; for TotalOrder 2.",
+        help="Sends in the whole run, at most: by default 3, and then random walks with 8.",
     )
     generate: bool = option(
         False, "Generate the module from the Python model, as for every model that has none in tla/."
     )
     spec: str | Path | None = option(None, "Use this TLA+ module of your own.", FilePath(), "FILE")
     write_spec: str | Path | None = option(
-        None, "Only write the generated module, its configuration and the modules it extends.", FilePath(), "FOLDER"
+        None,
+        "Write the generated module, its configuration and the modules it extends, if its states for 2 sends are the "
+        "model's.",
+        FilePath(),
+        "FOLDER",
     )
     states: bool = option(False, "Compare the states one by one in the whole bound, however many they are.")
     temporal: bool = option(
@@ -147,10 +152,10 @@ class TlcOptions(RunOptions, ProblemOptions):
         if self.spec is not None and (self.generate or self.write_spec is not None):
             raise UsageError("--spec names a module of your own, and --generate and --write-spec make one: choose one")
         if self.write_spec is not None and self.trace is not None:
-            raise UsageError("--write-spec runs nothing, so there is no result for --trace")
+            raise UsageError("--write-spec checks no property, so there is no result for --trace")
         if self.write_spec is not None:
-            used = PROBLEM_FIELDS | {"write_spec", "generate"}
-            refuse_other_options(self, used, "is for a run of TLC, and --write-spec runs nothing")
+            used = PROBLEM_FIELDS | {"write_spec", "generate", "jar", "time_limit", "memory_limit"}
+            refuse_other_options(self, used, "is for a check, and --write-spec checks no property")
 
     @property
     def takes_default_settings(self) -> bool:
@@ -379,13 +384,19 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
     from precede.checker.tlc.cross_check.runner import list_temporal_formulas
     from precede.checker.tlc.specs.spec_progress import SpecProgress
 
-    # Nobody has tested a supplied specification, so all its states are compared, and its default bound is smaller.
+    started = time.monotonic()
+    # Nobody has tested a supplied specification, so all its states are compared.
     is_supplied = any((options.generate, options.spec, options.write_spec)) or not specs.is_bundled(options.model)
-    needs_states = is_supplied and options.simulate is None and options.scenario is None
-    problem = options.build_problem(sends=SUPPLIED_SENDS if needs_states and options.sends is None else options.sends)
+    is_exhaustive = options.simulate is None and options.scenario is None
+    needs_states = is_supplied and is_exhaustive
+    is_default = is_exhaustive and options.sends is None and (is_supplied or options.sends_per_process is None)
+    problem = options.build_problem()
+    if is_default and (is_supplied or problem.bounds.sends > DEFAULT_SENDS):
+        problem = options.build_problem(sends=DEFAULT_SENDS)
     # A small bound may miss what `precede check` finds. If that check gives a `refutation`, TLC gets its bound.
     default_check = _run_default_check(options, problem, progress)
     refutation = default_check if default_check and default_check.result.verdict == Verdict.VIOLATED else None
+    is_default &= refutation is None and options.sends_per_process is None
     if refutation and (bounds := cross_check.widen_bounds(problem.bounds, refutation.result)) != problem.bounds:
         problem = options.build_problem(processes=bounds.processes, sends=bounds.sends)
         needs_states = False  # both stop at the violation, and all states of this bound may be too many
@@ -394,7 +405,9 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
         modules = read_modules(Path(options.spec))
     elif is_supplied:
         try:
-            modules = specs.generate_modules(problem, checks_fairness=options.temporal)
+            modules = specs.generate_modules(
+                problem, checks_fairness=options.temporal, has_constants=options.write_spec is not None
+            )
         except SpecificationError as refusal:
             if refutation is None:
                 raise
@@ -408,9 +421,6 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
         require_specification(loaded.name, (), problem.scenario)
         require_expressible(loaded.name, loaded.readings, problem.bounds, loaded.settings)
         require_specification(loaded.name, problem.properties)
-        if options.write_spec is not None:
-            written = specs.write_spec_files(problem, Path(options.write_spec))
-            return CrossCheck(specification, [*written.lines()], written=written)
         formulas = list_temporal_formulas(loaded.name) if options.temporal else ()
         if options.symmetry:
             require_symmetry(loaded.name, loaded.readings, problem.bounds, loaded.settings, formulas)
@@ -420,12 +430,18 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
         run = cross_check.TlcRun(
             problem, specification, options.threads, formulas, options.symmetry, options.coverage, walks,
             options.time_limit, options.memory_limit, display.show_counts if display else progress, options.jar,
-            display,
+            display, started,
         )  # fmt: skip
+        if options.write_spec is not None:
+            return cross_check.compare_and_write(run, Path(options.write_spec))
         if walks is not None:
             return cross_check.simulate_with_tlc(run)
-        compares_states = options.states or needs_states
-        result = cross_check.cross_check_with_tlc(run, compares_states, reports_replay=options.trace is not None)
+        compares_states, reports_replay = options.states or needs_states, options.trace is not None
+        if is_default:
+            may_narrow = options.dests is None and problem.bounds.dests == "multicast"
+            result = cross_check.cross_check_by_default(run, compares_states, reports_replay, may_narrow)
+        else:
+            result = cross_check.cross_check_with_tlc(run, compares_states, reports_replay)
     if default_check and not refutation and not default_check.result.complete:
         result.text.append(f"\nthe default bound of `precede check` was not completed: {default_check.result.stopped}")
     return result
@@ -547,7 +563,7 @@ def tlc(  # type: ignore[misc]  # mypy does not match Unpack with the keywords b
             raise_if_interrupted(result.stopped)
         else:
             result = run_cross_check(options)
-            raise_if_interrupted(result.states_left_out)  # why the sets of states were not compared
+            raise_if_interrupted(result.walks_stopped or result.states_left_out)
         if trace is not None:
             save_trace(result.trace, trace)
     return result

@@ -168,6 +168,8 @@ def test_jobs_run_in_several_threads(tables, tmp_path):
     assert [future.result() for future in futures] == [value for job in jobs for value in [job(0)] * 2]
 
 
+@needs_java
+@pytest.mark.external
 def test_a_specification_is_generated_from_a_class(tmp_path):
     result = tlc(Eager, write_spec=tmp_path)
     assert (result.exit_code, result.holds, result.trace) == (0, False, None) and "EagerModel.tla" in str(result)

@@ -11,6 +11,7 @@ import precede
 from precede.checker.cli import run
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.formats import FOLLOWED_AUDIT, WRITTEN_SPEC
+from tests.common.support.java import needs_java
 
 
 @pytest.mark.parametrize(
@@ -60,6 +61,8 @@ def test_the_json_may_not_replace_a_followed_log(tmp_path):
     assert run(["audit", str(log), "--follow", "--json", str(log)]) == 2
 
 
+@needs_java
+@pytest.mark.external
 def test_the_json_of_a_written_specification_names_its_files(tmp_path, capsys):
     assert run(["tlc", "null", "--write-spec", str(tmp_path), "--json", "-"]) == 0
     document = json.loads(capsys.readouterr().out)

@@ -121,6 +121,7 @@ NO_RESULT = dict.fromkeys(("--json", "--trace", "--open", "--ascii"), "the test 
 NO_REASON = {"--verbose": "the test stops before there is a violation to explain"}
 NO_PAGE = {"--open": "the test stops before there is a page"}
 TLC = ("precede.checker.tlc.common.process:TlcProcess.run",)
+WRITING = ("precede.checker.tlc.cross_check.job:compare_and_write",)
 OTHER_TLC_COMMANDS = dict.fromkeys(("--drop-in", "--which", "--install", "--all"), "it selects another command")
 TLC_VALUES = {"--jar": "missing.jar", "--spec": "missing.tla", "--write-spec": "spec"}
 SPEC_VALUES = TLC_VALUES | {
@@ -138,7 +139,7 @@ QUICK_MODES = [
     Mode("trace export null-trace.json -o out.dot"),
     Mode("trace export tla-trace.json -o out.json"),
     Mode("trace inputs program-trace.json", {"--process": "1"}),
-    Mode("tlc rst --sends 2 --write-spec spec", unseen=NO_DIAGRAM, only=("--states", "--temporal", "--workers")),
+    Mode("tlc rst --sends 2 --write-spec spec", only=("--states", "--temporal", "--workers"), stops_at=WRITING),
     Mode("check rst --sends 2", only=("--seed", "--walks", "--steps", "--runs", "--timers", "--writers")),
     Mode("audit log.csv", only=("--window", "--diagrams", "--gaps", "--set", "--delimiter")),
 ]
@@ -262,7 +263,8 @@ SLOW_MODES = [
     Mode(
         "tlc rst --sends 2 --write-spec spec",
         {"--write-spec": "other"},
-        NO_DIAGRAM | OTHER_TLC_COMMANDS | {"--generate": "--write-spec implies it"},
+        NO_RESULT | OTHER_TLC_COMMANDS | {"--generate": "--write-spec implies it"},
+        WRITING,
     ),
 ]
 ALL_COMPARED = {"--states": "so few states are compared anyway"}
@@ -339,7 +341,7 @@ def test_a_function_passes_each_keyword_to_the_options_of_its_command(function, 
         (lambda: precede.check("rst", walks=5), "--walks needs --search random"),
         (lambda: precede.audit("log.csv", window=5), "--window needs --follow"),
         (lambda: precede.audit("log.csv", on_line=print), "on_line needs follow=True"),
-        (lambda: precede.tlc("rst", write_spec="spec", temporal=True), "--write-spec runs nothing"),
+        (lambda: precede.tlc("rst", write_spec="spec", temporal=True), "--write-spec checks no property"),
         (lambda: precede.simulate("rst", dependence=0.5), "--dependence needs a model with semantic order"),
     ],
 )

@@ -29,7 +29,8 @@ def compare_with_tlc(capsys, *words):
     return code, sets["common"], sets["only_precede"] + sets["only_tlc"]
 
 
-@pytest.mark.slow
+@needs_java
+@pytest.mark.external
 def test_the_module_reads_like_the_model_and_an_edited_one_is_kept(tmp_path, capsys):
     assert run(["tlc", "rst", "--write-spec", str(tmp_path)]) == 0 and SPEC_MODULES["rst"] == "RST"
     text = (tmp_path / "RSTModel.tla").read_text()

@@ -13,6 +13,8 @@ from tests.common.fixtures import provable_semantic
 from tests.common.support.java import needs_java
 
 
+@needs_java
+@pytest.mark.external
 def test_the_folder_has_the_modules_of_semantic_order(tmp_path):
     assert run(["tlc", "gk", "--write-spec", str(tmp_path)]) == 0
     assert {"SemanticHistory", "SemanticMulticast"} <= {file.stem for file in tmp_path.iterdir()}

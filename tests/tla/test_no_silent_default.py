@@ -186,9 +186,8 @@ class M(Model):
     assert "unsupported" in capsys.readouterr().err
 
 
-def test_the_module_of_a_returned_function_has_its_steps(tmp_path):
-    assert run(["tlc", CLOSURE, "--sends=2", "--processes=2", "--write-spec", str(tmp_path)]) == 0
-    text = (tmp_path / "ClosureModel.tla").read_text()
+def test_the_module_of_a_returned_function_has_its_steps():
+    text = translate_source(load_model(CLOSURE), "M")
     assert "OnWrite(" in text.partition("OnReceive(state, packet) ==")[2]
 
 

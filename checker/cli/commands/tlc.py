@@ -133,9 +133,8 @@ def tlc(model: str, trace_target: str | None, json_target: str | None, **values:
     is incomplete, 11 for a deadlock, 12 for a violation of safety, and 13 for one of liveness. The options of TLC and
     Java work too, as in `precede tlc -config MC.cfg -workers auto -Xmx4g MC`. TLC's -deadlock is --no-deadlock.
 
-    For MODEL, explore it as well, and compare verdict, states, transitions and depth.
-    For a model of your own, path/to/file.py:Class, the specification is generated from its code. Then, and with --spec,
-    the states are compared one by one, and --sends is 3 unless you give it.
+    For MODEL, explore it as well, and compare verdict, counts and states: by default for 3 sends, and then in random
+    walks with 8. For a model of your own, path/to/file.py:Class, the specification is generated from its code.
 
     The exit code is that of `precede check`; 1 when the two disagree. Random walks (--simulate) are compared with
     nothing; a violation that one finds is executed by the Python model.

@@ -66,7 +66,7 @@ TLC = Format(
             Added[dict | None],
             "the first step at which the two differ; null if there is none, or it was not found",
         ),
-        "first_difference.steps": (list[str], "a shortest run that ends in it; empty if the initial states differ"),
+        "first_difference.steps": (list[str], "a run that ends in it; empty if the initial states differ"),
         "first_difference.taken_by": (Literal["both", "precede", "tlc"], "who can take it: both, precede or tlc"),
         "first_difference.action": (str | None, "the specification's action; null if it takes no such step"),
         "first_difference.values": (list, "what differs after it; a side that cannot take it keeps its state"),
@@ -81,6 +81,10 @@ TLC = Format(
             Added[str | None],
             "why the sets of states were not compared though it was asked for; null otherwise",
         ),
+        "walks": (Added[dict | None], "the random walks after the default bound, if the Python model took them all"),
+        "walks.sends": (int, "their bound on sends"),
+        "walks.walks": (int, "how many"),
+        "walks.steps": (int, "their steps in all"),
         "executed": (
             Literal["there", "gone", "not judged"] | None,
             "whether the violation shows when the Python model replays TLC's steps: there, gone or not "

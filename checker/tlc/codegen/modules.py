@@ -21,6 +21,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import fields
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
@@ -71,13 +72,31 @@ from . import fixed_text
 from .source.system import write_definitions
 
 
-def translate_source(loaded: LoadedModel, name: str, *, checks_fairness: bool = False) -> str:
+def translate_source(
+    loaded: LoadedModel, name: str, *, checks_fairness: bool = False, has_constants: bool = False
+) -> str:
     """Return the text of the module `name`, translated from the model's source code. Raises Unsupported.
 
     With `checks_fairness` the module means the same and is harder to read, but TLC checks its liveness far sooner.
+    With `has_constants`, the parameters that are numbers become constants, unless the translation needs their values.
     """
-    bases, body = write_definitions(loaded.model, checks_fairness=checks_fairness)
+    constants = _list_numeric_parameters(loaded) if has_constants else []
+    try:
+        bases, body = write_definitions(loaded.model, checks_fairness=checks_fairness, constants=constants)
+    except Unsupported:
+        if not constants:
+            raise
+        bases, body = write_definitions(loaded.model, checks_fairness=checks_fairness)
     return f"{_format_head(loaded, name, bases)}\n\n{body}\n{'=' * 79}\n"
+
+
+def _list_numeric_parameters(loaded: LoadedModel) -> list[str]:
+    """Return the parameters that a configuration can set; none if the model derives other values from them."""
+    model = loaded.model
+    values = {name: loaded.settings.get(name, field.default) for name, (field, _) in model.parameters().items()}
+    numbers = [name for name, value in values.items() if type(value) is int and 0 <= value == getattr(model, name)]
+    is_derived = any(name not in model.__dataclass_fields__ for name in vars(model))
+    return [] if is_derived or not all(field.init for field in fields(model)) else numbers
 
 
 def _format_head(loaded: LoadedModel, name: str, bases: str) -> str:

@@ -60,9 +60,10 @@ class Simulation(NamedTuple):
     seed: int = 0
 
 
-def simulation_options(simulate: Simulation) -> list[str]:
-    """Return TLC's command-line options for random walks."""
-    return ["-simulate", f"num={simulate.walks}", "-depth", str(simulate.depth), "-seed", str(simulate.seed)]
+def simulation_options(simulate: Simulation, prefix: str = "") -> list[str]:
+    """Return TLC's command-line options for random walks. With a `prefix`, it writes each into a file."""
+    settings = f"file={prefix},num={simulate.walks}" if prefix else f"num={simulate.walks}"
+    return ["-simulate", settings, "-depth", str(simulate.depth), "-seed", str(simulate.seed)]
 
 
 def build_tlc_command(

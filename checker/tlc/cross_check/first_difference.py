@@ -28,7 +28,7 @@ MAX_WHOLE_SET = 40
 
 
 class FirstDifference(NamedTuple):
-    """A shortest run whose last step differs. It has no `steps` if the initial states differ.
+    """A run whose last step differs: a shortest one, or a walk. It has no `steps` if the initial states do.
 
     `taken_by` is "both", "precede" or "tlc", and `action` the specification's name for that step. `values` are those
     that differ after it; a side that cannot take it keeps its state. In that case `before` has, by path, what a guard
@@ -138,6 +138,16 @@ def _find_fork(initial: int, ours: Successors, theirs: Successors) -> list[int] 
                 parents[after] = state
                 queue.append(after)
     return None
+
+
+def explain_lone_step(
+    calls: ModelCalls, bounds: Bounds, states: list[TlaState], target: TlaState, reached: list[TlaState]
+) -> FirstDifference:
+    """Describe a step of TLC from the last of `states` to a `target` that the Python model has not `reached`."""
+    theirs = _Step(states[-1], "", target)
+    ours = [step for after in reached if (step := _Step(states[-1], "", after)).has_event_of(theirs)]
+    ours.sort(key=lambda step: len(list_differences(step.after, target)))
+    return _explain(calls, bounds, states, ours, [theirs])._replace(action=None)
 
 
 def _explain(

@@ -6,16 +6,20 @@ one state for each history of sends and deliveries, whatever their variables hol
 a `TlcRun` for it. `cross_check_with_tlc` then returns a `CrossCheck`.
 
 TLC is by far the slower checker, so its search of the whole bound comes last. By then the states of a small bound are
-compared and reported, and precede knows how many states TLC has to find.
+compared and reported, and precede knows how many states TLC has to find. By default, random walks then look beyond
+that bound.
 """
 
 from __future__ import annotations
 
+import time
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from itertools import chain
 from pathlib import Path
+from typing import TypeVar
 
 from rich.text import Text
 
@@ -31,7 +35,14 @@ from precede.checker.support.errors import EnvironmentProblem, ModelError, Speci
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import select_jar
 from precede.checker.support.progress import counted
-from precede.checker.support.stop_reason import INTERRUPTED, StopReason, is_interrupt, raise_if_interrupted, reason_of
+from precede.checker.support.stop_reason import (
+    INTERRUPTED,
+    StopReason,
+    is_interrupt,
+    raise_if_interrupted,
+    reason_of,
+    time_is_up,
+)
 from precede.checker.support.verdicts import Verdict
 from ..common.process import OnProgress, Simulation
 from ..specs.spec_progress import SpecProgress
@@ -49,12 +60,13 @@ from .custom_specs import COARSER_MARKER, ORDERED_MARKER
 from .first_difference import FirstDifference, find_first_difference
 from .mapping import get_state_mapping
 from .outcome import CrossCheck
-from .report import format_comparison, format_simulation, summarize_state_sets
+from .report import format_comparison, format_simulation, format_walks, summarize_state_sets
 from .result import TlcResult
 from .runner import run_tlc
-from .specification import Specification
+from .specification import Specification, prepare_spec_files, write_spec_files
 from .supplied_checks import examine_module, explain_module_error
 from .transitions import describe_precede_path, describe_tlc_path
+from .walks import ReplayedWalks, follow_walk, read_walks
 
 COMPARED_SENDS, COMPARED_STATES = 3, 40_000
 """By default, states are compared in the largest bound with at most so many sends and states."""
@@ -69,6 +81,13 @@ SEARCH_ERRORS = (ModelError, SpecificationError)
 MAX_GRAPH_STATES = 200_000
 """The most states that TLC writes unasked, to locate a disagreement. Each takes a few kilobytes on disk."""
 
+WALKS, WALK_SENDS = Simulation(walks=100, depth=60), 8
+"""The random walks that follow the default bound."""
+WRITTEN_SENDS = 2
+"""The bound whose states are compared before a module is written."""
+MIN_SECONDS = 0.01
+
+Item = TypeVar("Item")
 Outcome = tuple[StateSetComparison | None, str | None]
 """How the states of a bound compare, or else why they were not compared."""
 
@@ -79,7 +98,7 @@ class TlcRun:
 
     `temporal` names the temporal formulas to check. With `symmetry`, TLC merges states that differ only by a renaming
     of processes, and with `coverage` it counts how often each action is taken. `simulation` asks for random walks. The
-    limits are in seconds and bytes.
+    limits are in seconds and bytes. The time limit covers all searches, and counts from when the command `started`.
     """
 
     problem: Problem
@@ -95,6 +114,24 @@ class TlcRun:
     jar: str | Path | None = None
     display: SpecProgress | None = None
     """Gets the phases of a cross-check, and its early results."""
+    started: float = field(default_factory=time.monotonic, repr=False)
+
+    @property
+    def seconds_left(self) -> float | None:
+        """The time limit of the next search."""
+        return self.time_limit and max(self.started + self.time_limit - time.monotonic(), MIN_SECONDS)
+
+    def name_limit(self, stopped: str | None) -> str | None:
+        """Return why a search has ended, with the user's time limit in place of what was left of it."""
+        is_late = reason_of(stopped) is StopReason.TIME_LIMIT
+        return time_is_up(self.time_limit) if self.time_limit and is_late else stopped
+
+    def iter_in_time(self, items: Iterable[Item]) -> Iterator[Item]:
+        """Yield the items. Raises TimeoutError, with the value for `stopped`, at the time limit."""
+        for item in items:
+            if self.time_limit and self.seconds_left == MIN_SECONDS:
+                raise TimeoutError(time_is_up(self.time_limit))
+            yield item
 
     def begin(self, activity: str, total: int | None = None, advice: str = "") -> None:
         """Show that a phase of this run begins, with its `total` of states if that is known."""
@@ -106,9 +143,11 @@ class TlcRun:
         if self.display:
             self.display.log(text)
 
-    def execute(self, dump: Path | None = None, graph: Path | None = None, judge: bool = True) -> TlcResult:
-        """Run TLC. It writes all states into the file `dump` and all steps into `graph`, if these are given. Without
-        `judge`, it checks no invariant.
+    def execute(
+        self, dump: Path | None = None, graph: Path | None = None, judge: bool = True, walks: Path | None = None
+    ) -> TlcResult:
+        """Run TLC. It writes all states into the file `dump`, all steps into `graph`, and its walks into the folder
+        `walks`, if these are given. Without `judge`, it checks no invariant.
         """
         loaded = self.problem.calls.loaded
         # A module of the user's is examined for anything that would weaken TLC's verdict.
@@ -117,29 +156,32 @@ class TlcRun:
         explain = partial(explain_module_error, loaded.name, file, select_jar(self.jar)) if file else None
         result = run_tlc(
             loaded.name, loaded.readings, self.problem.bounds, self.problem.properties, settings=loaded.settings,
-            workers=self.workers, time_limit=self.time_limit, memory=self.memory_limit, on_progress=self.on_progress,
+            workers=self.workers, time_limit=self.seconds_left, memory=self.memory_limit, on_progress=self.on_progress,
             temporal=self.temporal, symmetry=self.symmetry, coverage=self.coverage, simulate=self.simulation,
-            dump=dump, graph=graph, judge=judge, jar=self.jar, examine=examine, explain=explain,
+            dump=dump, graph=graph, walks=walks, judge=judge, jar=self.jar, examine=examine, explain=explain,
         )  # fmt: skip
         if forms := get_state_mapping(loaded.name).dict_forms:
             states = chain(result.trace, read_dump(dump) if dump and result.complete else ())
             forms.observe(renamed for state in states for renamed in iter_permutations(state))
-        return result
+        return replace(result, stopped=self.name_limit(result.stopped))
 
     def with_sends(self, sends: int) -> TlcRun:
         """Return the same run with another bound on sends."""
-        if sends == self.problem.bounds.sends:
+        return self.with_bounds(replace(self.problem.bounds, sends=sends))
+
+    def with_bounds(self, bounds: Bounds) -> TlcRun:
+        """Return the same run with other bounds."""
+        if bounds == self.problem.bounds:
             return self
-        bounds = replace(self.problem.bounds, sends=sends)
-        calls = ModelCalls(self.problem.calls.loaded, bounds)
-        return replace(self, problem=replace(self.problem, calls=calls, bounds=bounds))
+        problem = replace(self.problem, calls=ModelCalls(self.problem.calls.loaded, bounds), bounds=bounds)
+        return replace(self, problem=problem, specification=self.specification._replace(problem=problem))
 
     def count_states(self, sends: int, states: int) -> dict[int, int]:
         """Return the number of states for each bound on sends within this run that has at most so many of both."""
-        counts, limits = {}, Limits(states=states, seconds=self.time_limit)
+        counts = {}
         for count in range(1, min(sends, self.problem.bounds.sends) + 1):
             problem = self.with_sends(count).problem
-            found = collect_packets(problem.calls, problem.bounds, limits)
+            found = collect_packets(problem.calls, problem.bounds, Limits(states=states, seconds=self.seconds_left))
             if found.stopped:
                 raise_if_interrupted(found.stopped)
                 break
@@ -148,13 +190,13 @@ class TlcRun:
 
     def search_with_precede(self, states: int | None = None) -> Result:
         """Let precede check the same: the problem's properties, and its counterpart of each temporal formula."""
-        problem, limits = self.problem, Limits(states=states, seconds=self.time_limit)
+        problem, limits = self.problem, Limits(states=states, seconds=self.seconds_left)
         properties = tuple(dict.fromkeys([*problem.properties, *(PROPERTY_OF[name] for name in self.temporal)]))
         self.begin("precede")
         ours = model_check(
             replace(problem, properties=properties, search=STATE_SEARCH, limits=limits), self.on_progress
         )
-        return replace(ours, notes=(*ours.notes, *problem.notes))
+        return replace(ours, stopped=self.name_limit(ours.stopped), notes=(*ours.notes, *problem.notes))
 
     def skip(self, reason: str) -> TlcResult:
         """Return the result of a TLC that was not started."""
@@ -319,9 +361,72 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
 
 def simulate_with_tlc(run: TlcRun) -> CrossCheck:
     """Let TLC take random walks, and replay its counterexample, if there is one, in the Python model."""
-    result = CrossCheck(run.specification, [], tlc := run.execute(), reports_replay=True)
-    result.text += format_simulation(tlc, result.replay.outcome)
+    return _report_simulation(run, run.execute())
+
+
+def _report_simulation(run: TlcRun, tlc: TlcResult) -> CrossCheck:
+    difference = follow_walk(run.problem.calls, run.problem.bounds, tlc.trace) if tlc.trace else None
+    result = CrossCheck(run.specification, [], tlc, reports_replay=True, first_difference=difference)
+    result.text += format_simulation(tlc, "differs" if difference else result.replay.outcome)
     return result
+
+
+def cross_check_by_default(run: TlcRun, compares_states: bool, reports_replay: bool, may_narrow: bool) -> CrossCheck:
+    """Compare all states of the run's bound, and if they agree and hold, replay random walks with more sends.
+
+    With `may_narrow`, only the unicasts of that bound are compared if it has too many states, after a smaller bound.
+    """
+    whole = run
+    with suppress(ModelError):  # the search reports it, unless a violation comes first
+        if may_narrow and run.problem.bounds.sends not in run.count_states(COMPARED_SENDS, COMPARED_STATES):
+            whole = run.with_bounds(replace(run.problem.bounds, dests="unicast"))
+    if whole is not run:
+        result = cross_check_with_tlc(run.with_sends(PREVIEW_SENDS), compares_states, reports_replay)
+        if not result.holds or not result.state_sets:
+            return result
+        run.log(f"with {counted(PREVIEW_SENDS, 'multicast')}, {summarize_state_sets(result.state_sets)}")
+    result = cross_check_with_tlc(whole, compares_states, reports_replay)
+    if not result.holds:
+        return result
+    try:
+        longer = replace(run.with_sends(WALK_SENDS), workers=1, temporal=(), symmetry=False, coverage=False)
+        return _add_walks(replace(longer, simulation=WALKS), result)
+    except TimeoutError as late:
+        return replace(result, walks_stopped=late.args[0])
+    except KeyboardInterrupt:
+        return replace(result, walks_stopped=INTERRUPTED)
+
+
+def _add_walks(run: TlcRun, compared: CrossCheck) -> CrossCheck:
+    """Return the result with the run's walks replayed; or else the violation that one of them finds."""
+    calls, bounds = run.problem.calls, run.problem.bounds
+    run.begin("random walks")
+    with temporary_folder() as folder:
+        tlc = run.execute(walks=(written := Path(folder, "walks")))
+        if tlc.verdict == Verdict.VIOLATED:
+            return _report_simulation(run, tlc)
+        if not written.exists():
+            return replace(compared, walks_stopped=tlc.stopped)
+        walks = read_walks(written)
+    if forms := get_state_mapping(tlc.model).dict_forms:
+        forms.observe(chain.from_iterable(walks))
+    for walk in run.iter_in_time(walks):
+        if difference := follow_walk(calls, bounds, walk):
+            return replace(compared, first_difference=difference)
+    replayed = ReplayedWalks(bounds.sends, len(walks), sum(len(walk) - 1 for walk in walks))
+    return replace(compared, text=[*compared.text, *format_walks(replayed, bounds)], walks=replayed)
+
+
+def compare_and_write(run: TlcRun, folder: Path) -> CrossCheck:
+    """Write the run's modules if their states in a small bound are those of the model; else return the comparison."""
+    outputs = prepare_spec_files(run.problem, folder)
+    small = run.with_sends(min(WRITTEN_SENDS, run.problem.bounds.sends))
+    compared = cross_check_with_tlc(small, compares_states=True, reports_replay=False)
+    if not compared.agree or compared.state_sets is None:
+        return replace(compared, text=[*compared.text, f"\nnothing was written to {folder}"])
+    written = write_spec_files(outputs)
+    summary = f"with {counted(small.problem.bounds.sends, 'send')}, {summarize_state_sets(compared.state_sets)}"
+    return CrossCheck(run.specification, [*written.lines(), *fit_lines([summary])], written=written)
 
 
 def _compare_last(
@@ -368,11 +473,13 @@ def _compare_state_sets(run: TlcRun, tlc: TlcResult, dump: Path) -> Outcome:
         run.begin(f"comparing {tlc.distinct_states:,} states one by one")
         # With symmetry TLC keeps one state of each orbit, which is the set of all its renamings.
         compare_sets = compare_orbits if tlc.symmetry else compare_states
-        sets = compare_sets(tlc.model, iter_full_states(calls, bounds), dump, bounds.channel)
+        sets = compare_sets(tlc.model, run.iter_in_time(iter_full_states(calls, bounds)), dump, bounds.channel)
         written = sets.kept if tlc.symmetry else sets.common + sets.only_tlc
         if written != tlc.distinct_states:
             raise EnvironmentProblem(f"TLC found {tlc.distinct_states:,} states and wrote {written:,} of them")
         return replace(sets, bounds=bounds), None
+    except TimeoutError as late:
+        return None, late.args[0]
     except KeyboardInterrupt:
         return None, INTERRUPTED
 

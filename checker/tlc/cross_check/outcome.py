@@ -34,8 +34,9 @@ from .report import describe_unmatched, format_first_difference, summarize_state
 from .result import TlcResult
 from .specification import Specification, WrittenFiles
 from .unmatched_fields import UnmatchedFields
+from .walks import ReplayedWalks
 
-GENERATED_OMISSIONS = "the module omits assertions and exceptions, and its states were not compared with the model's"
+GENERATED_OMISSIONS = "the module omits assertions and exceptions"
 
 
 class Replay(NamedTuple):
@@ -73,11 +74,15 @@ class CrossCheck(JobResult):
     first_difference: FirstDifference | None = None
     """The first step at which the two differ."""
     refutation: CheckOutcome | None = None
+    walks: ReplayedWalks | None = None
+    """The random walks that followed the comparison, if the Python model has taken them all."""
+    walks_stopped: str | None = None
+    """The interrupt or the limit that has ended them."""
 
     @cached_property
     def replay(self) -> Replay:
         """TLC's counterexample in the Python model."""
-        if self.tlc is None or not self.tlc.trace:
+        if self.tlc is None or not self.tlc.trace or (self.first_difference and self.precede is None):
             return Replay(None, None)
         tlc, calls, bounds = self.tlc, self.specification.problem.calls, self.specification.problem.bounds
         with self.specification.active():
@@ -105,11 +110,12 @@ class CrossCheck(JobResult):
     @property
     def _differences(self) -> list[str]:
         """The names of what differs."""
-        # Unless the two were compared, the only possible difference is that the replay lacks TLC's violation.
-        if self.precede is None:
-            return ["verdict"] if self.replay.outcome == "gone" else []
-        rows = [row.what for row in self.comparison if row.equal is False]
-        return [*rows, "the sets of states"] if self.state_sets and self.state_sets.differ else rows
+        differences = [row.what for row in self.comparison if row.equal is False]
+        if self.state_sets and self.state_sets.differ:
+            differences.append("the sets of states")
+        if self.precede is None and self.replay.outcome == "gone":
+            differences.append("verdict")
+        return differences or (["a step of a random walk"] if self.first_difference else [])
 
     @property
     def _unmatched(self) -> UnmatchedFields:
@@ -145,7 +151,7 @@ class CrossCheck(JobResult):
         if self.precede is None or self.tlc is None:
             return None
         ends = (self.tlc.stopped, self.precede.stopped, self.states_left_out)
-        return next((end for end in ends if reason_of(end) not in (None, StopReason.OTHER)), None)
+        return next((end for end in ends if reason_of(end) not in (None, StopReason.OTHER)), self.walks_stopped)
 
     @property
     def restrictions(self) -> list[str]:
@@ -158,7 +164,8 @@ class CrossCheck(JobResult):
         if self.precede is not None:
             return self.precede.restrictions
         is_generated = self.specification.modules and not self.specification.file
-        return [GENERATED_OMISSIONS] if is_generated and self.exit_code in (HOLDS, INCOMPLETE) else []
+        unchecked = "" if self.written else ", and its states were not compared with the model's"
+        return [GENERATED_OMISSIONS + unchecked] if is_generated and self.exit_code in (HOLDS, INCOMPLETE) else []
 
     def lines(self) -> list[Text | str]:
         """Return what limits the comparison, the first difference, the results, and any disagreement."""
@@ -229,6 +236,7 @@ class CrossCheck(JobResult):
             state_sets=self.state_sets and _encode_state_sets(self.state_sets),
             states_left_out=self.states_left_out,
             first_difference=self.first_difference and self.first_difference.as_json(),
+            walks=self.walks and self.walks._asdict(),
             executed=outcome,
             precede=None if self.precede is None else self.precede.as_json(),
             tlc=self.tlc.as_json(),

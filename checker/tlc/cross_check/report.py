@@ -9,6 +9,7 @@ import re
 
 from rich.text import Text
 
+from precede.checker.core.bounds import Bounds
 from precede.checker.core.result import Detail, Result
 from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.render.report import STYLES, describe_bounds, fit_lines, format_readings, format_table
@@ -20,6 +21,7 @@ from .comparison import StateSetComparison, compare_results
 from .first_difference import FirstDifference
 from .result import TlcResult
 from .unmatched_fields import UnmatchedFields
+from .walks import ReplayedWalks
 
 COUNT_ROWS = ("distinct states", "transitions", "depth")
 MAX_SHOWN_VALUES = 8
@@ -72,7 +74,14 @@ def format_simulation(tlc: TlcResult, replay: str | None) -> list[Text]:
     return lines
 
 
+def format_walks(replayed: ReplayedWalks, bounds: Bounds) -> list[Text]:
+    """Format what the Python model has followed of TLC's walks in these bounds."""
+    walks = f"{counted(replayed.walks, 'random walk')} of TLC for {describe_bounds(bounds)}"
+    return [Text(), *fit_lines([f"the same {counted(replayed.steps, 'step')} in {walks}"])]
+
+
 REPLAY_MESSAGES = {
+    "differs": "the Python model does not take the same steps",
     "there": "the Python model takes the same steps, and {property} is violated there too",
     "gone": "the Python model takes the same steps, and {property} is not violated there",
     "not judged": "the Python model takes the same steps; {property} could not be evaluated there",

@@ -60,6 +60,7 @@ def run_tlc(
     symmetry: bool = False,
     coverage: bool = False,
     simulate: Simulation | None = None,
+    walks: Path | None = None,
     judge: bool = True,
     jar: str | Path | None = None,
     examine: Callable[[str], Findings] | None = None,
@@ -79,6 +80,7 @@ def run_tlc(
         symmetry: Count states once that differ only by a permutation of the processes.
         coverage: Count the steps of each action.
         simulate: Take random walks. The result is incomplete unless they find a violation.
+        walks: A folder that receives a file for each of these walks.
         judge: If False, TLC checks no invariant, not even TypeOK, and so explores the whole bound.
         jar: The TLC to use.
         examine: Gets the text of the configuration after a search that ended, and says what else limits its verdict.
@@ -103,17 +105,20 @@ def run_tlc(
     options = [
         *(GRAPH_OPTIONS if graph else ()),
         *(COVERAGE_OPTIONS if coverage else ()),
-        *(simulation_options(simulate) if simulate else ()),
+        *(simulation_options(simulate, "walks/walk" if walks else "") if simulate else ()),
     ]
     try:
         with temporary_folder("precede-tlc-") as name:
             folder = Path(name)
             write_specification(folder, model, cfg)
+            (folder / "walks").mkdir()
             command = build_tlc_command(java, jar, folder, SPEC_MODULES[model], workers, memory, bool(dump), options)
             process = TlcProcess(time_limit, on_progress)
             process.run(command, folder)
             if dump is not None and process.finished:
                 shutil.move(folder / "states.dump", dump)
+            if walks is not None and process.finished:
+                shutil.move(folder / "walks", walks)
             if graph is not None and process.finished:
                 shutil.move(folder / "graph.dot", graph)
     except OSError as error:

@@ -49,8 +49,8 @@ def is_bundled(model: object) -> bool:
         return isinstance(model, str) and model in SPEC_MODULES
 
 
-def generate_modules(problem: Problem, *, checks_fairness: bool = False) -> dict[str, str]:
-    """Translate a model to TLA+, and return the module's text by its name.
+def generate_modules(problem: Problem, *, checks_fairness: bool = False, has_constants: bool = False) -> dict[str, str]:
+    """Translate a model to TLA+, and return the module's text by its name. The options are `translate_source`'s.
 
     Raises SpecificationError for unsupported Python, or UsageError.
     """
@@ -61,7 +61,7 @@ def generate_modules(problem: Problem, *, checks_fairness: bool = False) -> dict
         raise UsageError("--self at-send: a generated module has forbidden and network only; use `precede check`")
     name = re.sub(r"\W", "", type(loaded.model).__name__, flags=re.ASCII) + "Model"
     try:
-        return {name: _translate(problem, name, checks_fairness)}
+        return {name: _translate(problem, name, checks_fairness, has_constants)}
     except Unsupported as error:
         if loaded.built_in:
             raise UsageError(
@@ -73,7 +73,7 @@ def generate_modules(problem: Problem, *, checks_fairness: bool = False) -> dict
         raise
 
 
-def _translate(problem: Problem, name: str, checks_fairness: bool) -> str:
+def _translate(problem: Problem, name: str, checks_fairness: bool, has_constants: bool) -> str:
     """Translate the model's source code, or else the prover's formulas for it.
 
     If both fail, the obstacle in the source is reported: the prover also refuses much that TLA+ can express.
@@ -87,7 +87,7 @@ def _translate(problem: Problem, name: str, checks_fairness: bool) -> str:
         raise Unsupported("`is` or `id` may tell a duplicate from its original, which TLA+ cannot", "compare with ==")
     if not loaded.model.semantic:
         try:
-            return translate_source(loaded, name, checks_fairness=checks_fairness)
+            return translate_source(loaded, name, checks_fairness=checks_fairness, has_constants=has_constants)
         except Unsupported as error:
             obstacle = error
     try:
@@ -130,15 +130,25 @@ class WrittenFiles(NamedTuple):
         ]
 
 
-def write_spec_files(problem: Problem, folder: Path) -> WrittenFiles:
-    """Write the active modules and a configuration. Raises as `write_outputs` does."""
+def prepare_spec_files(problem: Problem, folder: Path) -> list[Output]:
+    """Return the active modules, and lastly a configuration. Raises as `require_folder` does."""
     model = problem.calls.loaded.name
     name = SPEC_MODULES[model]
     # The abstract specifications that the model's module claims to implement.
     refined = ("CausalMulticast", "SemanticMulticast") if problem.calls.model.semantic else ("CausalMulticast",)
     files = {folder / f"{module}.tla": read_module(module) for module in (*list_extended_modules(name), *refined)}
     invariants = select_invariants(model, problem.properties)
-    files[folder / f"{name}.cfg"] = format_configuration(model, {}, problem.bounds, invariants) + NO_DEADLOCK_CHECK
-    require_folder(folder, "--write-spec", {file.name: SOURCE for file in files})
-    write_outputs(Output("--write-spec", file, SOURCE, text.encode()) for file, text in files.items())
-    return WrittenFiles(folder / f"{name}.tla", folder / f"{name}.cfg", list(files))
+    config = format_configuration(model, {}, problem.bounds, invariants, settings=problem.calls.loaded.settings)
+    files[folder / f"{name}.cfg"] = config + NO_DEADLOCK_CHECK
+    outputs = [Output("--write-spec", file, SOURCE, text.encode()) for file, text in files.items()]
+    if folder.exists():  # a refusal should not have to wait for the comparison
+        require_folder(folder, "--write-spec", {file.name: SOURCE for file in files})
+    return outputs
+
+
+def write_spec_files(outputs: list[Output]) -> WrittenFiles:
+    """Write what `prepare_spec_files` has returned. Raises as `write_outputs` does."""
+    config = outputs[-1].path
+    require_folder(config.parent, "--write-spec", {})
+    write_outputs(outputs)
+    return WrittenFiles(config.with_suffix(".tla"), config, [output.path for output in outputs])

@@ -17,6 +17,6 @@ type of no value, and STATIC that of a function, class or module. A value's `pla
 its object is stored. It is borrowed if it may also be stored at an unknown place. A `Stream` is what a loop goes
 through, and its `order` is "set" or "dict" if it stems from one, and so may differ between Python and TLA+.
 
-The cross-check compares each state of the module with those of the Python model, but --write-spec compares nothing. So
-code without a translation raises `Untranslatable`, and never gets a default. `Unreachable` is for Python's own errors.
+The cross-check compares each state of the module with those of the Python model, but only in a small bound. So code
+without a translation raises `Untranslatable`, and never gets a default. `Unreachable` is for Python's own errors.
 """

@@ -57,16 +57,19 @@ class Translator(Context):
         return calls.call(self, callee, args, keywords or {})
 
 
-def translate_model(model: Model) -> Algorithm:
-    """Translate a model, with dicts as functions unless their order matters. Raises Unsupported."""
+def translate_model(model: Model, constants: Sequence[str] = ()) -> Algorithm:
+    """Translate a model, with dicts as functions unless their order matters. Raises Unsupported.
+
+    The numeric parameters in `constants` appear by name, and all others by value.
+    """
     with locate_errors(source_location(model.start)), refuse_on_failure():
         if _defines(model, "joint"):
             error = Untranslatable("a generated module has no joint steps", "use `precede check`")
             raise error.at(source_location(model.joint))
         try:
-            return _Inference(model, Containers(keeps_dict_order=False)).run()
+            return _Inference(model, Containers(keeps_dict_order=False), constants).run()
         except DictOrderMatters:
-            return _Inference(model, Containers(keeps_dict_order=True)).run()
+            return _Inference(model, Containers(keeps_dict_order=True), constants).run()
 
 
 def _defines(model: Model, method: str) -> bool:
@@ -80,8 +83,9 @@ def _get_field_type(type_: Type, cls: type, name: str) -> Type:
 class _Inference:
     """The types that are known so far, and the operators for them."""
 
-    def __init__(self, model: Model, containers: Containers) -> None:
+    def __init__(self, model: Model, containers: Containers, constants: Sequence[str]) -> None:
         self.model, self.context = model, Translator(containers)
+        self.context.constants = {(id(model), name) for name in constants}
         self.state = self.control = self.signal = NEVER
         self.operators: dict[str, Operator] = {}
 

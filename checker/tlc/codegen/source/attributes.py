@@ -16,7 +16,7 @@ from precede.models import Model
 from . import syntax as tla
 from .containers import get_field
 from .context import Context, Frame
-from .datatypes import NONE, STATIC
+from .datatypes import INT, NONE, STATIC
 from .liveness import find_read_names
 from .operators import is_written
 from .unions import build_type_test
@@ -87,6 +87,8 @@ def get_attribute(context: Context, owner: Value, name: str) -> Value:
         raise Untranslatable(f"`{name}` is read from a class or function that varies", "use `if`")
     if isinstance(constant, Closure | Method):
         raise Untranslatable(f"the attribute `{name}` of a function is not translated")
+    if (id(constant), name) in context.constants:
+        return Value(tla.Node(name), INT)
     if isinstance(constant, Model) and name not in vars(constant):
         return _get_class_attribute(context, owner, type(constant).__mro__, name)
     if owner.type == STATIC or isinstance(constant, Enum):

@@ -104,6 +104,8 @@ class Context(Memory, ABC):
         """The translation of each function, by the function and the types of its arguments."""
         self.defaults: dict[Any, Value] = {}
         """The result of each factory of a defaultdict."""
+        self.constants: set[tuple[int, str]] = set()
+        """The numbers that become constants of the module, by the `id` of the model and the name of its attribute."""
         self.depth = 0
         """The number of calls that are being translated."""
 

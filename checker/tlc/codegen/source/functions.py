@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import ast
 import inspect
+import linecache
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -33,6 +34,7 @@ CALLER = "caller"
 """The frame of the objects that a function gets as arguments. Its parameters are aliases of them."""
 RESULT = "return"  # no argument has this name
 MAX_DEPTH = 20
+LABELLED_STEP = re.compile(r"\s*(?P<code>\S.*?)\s+# (?P<label>[\w.(]*\d[\w.()]*).*\s*")
 READING = re.compile(r"\b[A-Z]+-\d+[a-z]")
 """A docstring that names a reading, such as RST-2b, may describe a branch that was not chosen."""
 
@@ -241,7 +243,7 @@ def _apply_operator(summary: Summary, inputs: Mapping[str, Value]) -> tla.Expr:
 
 
 def create_operator(callee: Closure, title: str = "") -> Operator:
-    """Return an operator without a body: IsReady for `is_ready`, with the line and the docstring as its comment."""
+    """Return an operator without a body: IsReady for `is_ready`, with the line, docstring and steps as its comment."""
     node = callee.node
     name, doc = (node.name, ast.get_docstring(node)) if isinstance(node, ast.FunctionDef) else ("lambda", None)
     if doc and READING.search(doc):
@@ -249,7 +251,15 @@ def create_operator(callee: Closure, title: str = "") -> Operator:
     if name.startswith("__"):
         name = ".".join(callee.frame.function.__qualname__.split(".")[-2:])
     title = title or "".join(word[:1].upper() + word[1:] for word in re.split(r"[._]", name))
-    return Operator(title, f"line {node.lineno}: {name}" + (". " + doc.partition("\n\n")[0] if doc else ""))
+    heading = f"line {node.lineno}: {name}" + (". " + " ".join(doc.partition("\n\n")[0].split()) if doc else "")
+    return Operator(title, "\n".join([heading, *_list_labelled_steps(callee)]))
+
+
+def _list_labelled_steps(callee: Closure) -> list[str]:
+    """Return the statements that end in a comment with the label of a paper's step, as in `# R2`, each after it."""
+    lines = linecache.getlines(callee.frame.function.__code__.co_filename)
+    found = map(LABELLED_STEP.fullmatch, lines[callee.node.lineno - 1 : callee.node.end_lineno])
+    return [f"{step['label']}: {step['code']}" for step in found if step and not READING.search(step[0])]
 
 
 def summarise(

@@ -50,7 +50,8 @@ class Printer:
         for name in tla.count_uses(operator.body):
             if isinstance(name, Operator) and name is not operator and name not in self._operators:
                 self._define(name)
-        lines = [f"\\* {line}" for line in textwrap.wrap(_clean_comment(operator.comment), WIDTH)]
+        paragraphs = map(_clean_comment, operator.comment.splitlines())
+        lines = [f"\\* {line}" for paragraph in paragraphs for line in textwrap.wrap(paragraph, WIDTH)]
         if operator not in self._operators:
             # A function is translated once for each tuple of argument types, mostly with the same result.
             key = operator.hint, self._format_definition(operator, "?")

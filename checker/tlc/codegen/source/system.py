@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
 from precede.checker.core.tla_specs import (
     DEFINITION,
@@ -20,6 +21,7 @@ from ..fixed_text import MINIMALITY, SYSTEM
 from . import syntax as tla
 from .algorithm import Algorithm, translate_model
 from .printing import Printer
+from .values import Untranslatable
 
 STANDARD_NAMES = (
     "Nat Int Seq Len Append Head Tail SubSeq SelectSeq IsFiniteSet Cardinality Print PrintT Assert JavaTime TLCGet "
@@ -110,9 +112,9 @@ optional|        IsMisordered(i, step_) /\ InternalEffect(i, step_) /\ Become(i,
 OrderWithinSteps == [][~(StepDeliversSeveral /\ MisorderedStep)]_vars"""
 
 
-def write_definitions(model: Model, *, checks_fairness: bool) -> tuple[str, str]:
-    """Return the modules to extend, and the text that follows. Raises Unsupported."""
-    algorithm = translate_model(model)
+def write_definitions(model: Model, *, checks_fairness: bool, constants: Sequence[str] = ()) -> tuple[str, str]:
+    """Return the modules to extend, and the text that follows. `constants` are parameters. Raises Unsupported."""
+    algorithm = translate_model(model, constants)
     if checks_fairness:
         tla.evaluate_arguments_once(algorithm.operators.values())
     bases = ["CausalSystem", VALUES_MODULE] if model.direct else ["ModelTransport"]
@@ -121,8 +123,12 @@ def write_definitions(model: Model, *, checks_fairness: bool) -> tuple[str, str]
     fields = () if state.cls and has_twin(state.cls) else state.names  # a state that needs its class stays whole
     variables = {_name_variable(field, reserved): field for field in fields}
     system = "\n\n".join([_write_variables(variables, model), _write_actions(algorithm, model)])
-    printer = Printer(reserved, later=[*DEFINITION.findall(system), *variables, "Dests", "AddressOf"])
-    opening = [ADDRESS_FIRST] if algorithm.has_mixed_headers else []
+    taken = {*reserved, *re.findall(r"\w+", system + ADDRESS_FIRST)}
+    if unusable := [name for name in constants if name in taken or not tla.is_identifier(name)]:
+        raise Untranslatable(f"a constant cannot be called {unusable[0]}")
+    printer = Printer({*reserved, *constants}, later=[*DEFINITION.findall(system), *variables, "Dests", "AddressOf"])
+    opening = [f"CONSTANTS {', '.join(constants)}"] if constants else []
+    opening += [ADDRESS_FIRST] if algorithm.has_mixed_headers else []
     opening.append('\\* The algorithm. Each On... operator gives the set of the possible steps; {} means "wait".')
     closing = f"{SEPARATOR}\n\\* The system: each process runs the algorithm."
     if algorithm.keeps_dict_order or algorithm.is_coarser:
