@@ -414,7 +414,7 @@ def _add_walks(run: TlcRun, compared: CrossCheck) -> CrossCheck:
         if difference := follow_walk(calls, bounds, walk):
             return replace(compared, first_difference=difference)
     replayed = ReplayedWalks(bounds.sends, len(walks), sum(len(walk) - 1 for walk in walks))
-    return replace(compared, text=[*compared.text, *format_walks(replayed, bounds)], walks=replayed)
+    return replace(compared, text=[*compared.text, *format_walks(replayed, bounds)], replayed_walks=replayed)
 
 
 def compare_and_write(run: TlcRun, folder: Path) -> CrossCheck:

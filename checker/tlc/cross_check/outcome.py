@@ -74,7 +74,7 @@ class CrossCheck(JobResult):
     first_difference: FirstDifference | None = None
     """The first step at which the two differ."""
     refutation: CheckOutcome | None = None
-    walks: ReplayedWalks | None = None
+    replayed_walks: ReplayedWalks | None = None
     """The random walks that followed the comparison, if the Python model has taken them all."""
     walks_stopped: str | None = None
     """The interrupt or the limit that has ended them."""
@@ -236,7 +236,7 @@ class CrossCheck(JobResult):
             state_sets=self.state_sets and _encode_state_sets(self.state_sets),
             states_left_out=self.states_left_out,
             first_difference=self.first_difference and self.first_difference.as_json(),
-            walks=self.walks and self.walks._asdict(),
+            walks=self.replayed_walks and self.replayed_walks._asdict(),
             executed=outcome,
             precede=None if self.precede is None else self.precede.as_json(),
             tlc=self.tlc.as_json(),
