@@ -471,9 +471,8 @@ class Core:
 
     def has_unstored_packets(self, peer: int) -> bool:
         """Return whether packets of a peer have arrived since the last `take_output`. A greeting leaves those out."""
-        return (
-            peer in self._epoch.roster.ranks and self.count_received(peer) > self._epoch.find_link(peer).stored_received
-        )
+        is_peer = peer != self.me and peer in self._epoch.roster.ranks
+        return is_peer and self.count_received(peer) > self._epoch.find_link(peer).stored_received
 
     def build_greeting(self, peer: int, wants_answer: bool = False) -> bytes:
         """Return a frame without packets. A transport can exchange these first, to refuse a peer before it is used.

@@ -43,9 +43,9 @@ from .storage import Storage
 TICK_SECONDS = 0.005
 CALLS_BETWEEN_PAUSES, SECONDS_BETWEEN_PAUSES = 256, 0.05
 """A loop of sends or receipts that never has to wait still lets the flush and other tasks run, this often."""
-SYNCS_BEFORE_LOOP, SYNCS_PER_FLUSH, MAX_HOLD_SECONDS = 4, 64, 0.2
+SYNCS_BEFORE_LOOP, SYNCS_PER_FLUSH = 4, 64
 """If the application is back with a send or confirmation after each of a few syncs in a row, it counts as being in a
-loop. Frames then leave only after so many syncs or seconds, whichever comes first."""
+loop. Frames then leave only after so many syncs or `SECONDS_BETWEEN_PAUSES`, whichever comes first."""
 STEP_TIME_PER_FLUSH_TIME = 4
 """In one turn of the event loop, the model's steps may take `SECONDS_BETWEEN_PAUSES`, or this many times as long as the
 last flush. A flush stores the model's whole state, and must not take up most of the time."""
@@ -460,7 +460,7 @@ class Driver:
         """Store what the core has done. Once that is durable, let peers and the application see it.
 
         While the application's SQL is open, this is put off until the call that `ends_transaction`. If it
-        `holds_frames`, another flush stays due.
+        `holds_frames`, another flush stays due, and the end of a sync brings it about.
         """
         self._is_flush_due = holds_frames
         if not self.is_running or self.failure:
@@ -472,7 +472,7 @@ class Driver:
             return self._wake_waiters()
         epoch, was_unverified, started = self.core.epoch, self.is_unverified, time.monotonic()
         if not holds_frames:
-            self._loop_flush_deadline = started + MAX_HOLD_SECONDS
+            self._loop_flush_deadline = started + SECONDS_BETWEEN_PAUSES
         try:
             if self.is_unverified:
                 self._adopt_backup()
@@ -485,7 +485,7 @@ class Driver:
             self._own_changes.clear()
             has_committed = self._store(changes, history, epoch)
             release = partial(self._release, frames, deliveries, self.core.unconfirmed.start - 1)
-            if self.storage and self._group_commit and has_committed:
+            if self.storage and self._group_commit and (has_committed or holds_frames):
                 self._group_commit.add(partial(self._note_synced, self.storage, self.storage.writes))
             self._after_commits(release)
             self._after_commits(partial(_wake, self._take_commit_waiters()))

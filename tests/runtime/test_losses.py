@@ -9,7 +9,7 @@ from contextlib import AsyncExitStack, asynccontextmanager, suppress
 import pytest
 
 from precede.checker.runtime.step_records import locate_steps
-from precede.runtime import MessagesLost, NewEpoch, SetupError, StorageError, UnhandledDelivery
+from precede.runtime import MessagesLost, NewEpoch, PeerRefused, SetupError, StorageError, UnhandledDelivery
 from tests.common.support.nodes import in_event_loop, read
 from tests.common.support.platforms import needs_posix
 
@@ -164,6 +164,16 @@ class TestClosing:
         await asyncio.gather(nodes[1].receive(), nodes[3].receive())
         for node in nodes.values():
             await node.close()
+
+
+@in_event_loop
+async def test_a_node_goes_on_when_one_of_another_group_dials_it_with_the_same_number(ports):
+    addresses = ports.peers(3)
+    async with ports.node(1) as one:
+        with pytest.raises(PeerRefused, match="its list of peers"):
+            async with ports.node(1, peers={1: addresses[3], 2: addresses[1]}, listen=ports.copy_socket(3)) as other:
+                await asyncio.wait_for(other.wait_connected(), 5)
+        assert one.status().failure is None
 
 
 def read_folder(folder):

@@ -9,11 +9,13 @@ import subprocess
 import sys
 import threading
 from contextlib import closing, suppress
+from itertools import pairwise
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
-from precede.checker.runtime import wal
+from precede.checker.runtime import driver, wal
 from precede.checker.runtime.storage import Storage
 from precede.runtime import StateLost, StorageError
 from tests.common.support.nodes import in_event_loop, is_waiting, read, wait_until
@@ -133,6 +135,27 @@ class TestByDefault:
             reading = asyncio.create_task(read(two, 50))
             while not reading.done():
                 await one.send(b"")
+
+    @in_event_loop
+    async def test_on_a_slow_disk_such_a_loop_holds_its_frames_for_few_syncs(self, ports, tmp_path, disk, monkeypatch):
+        monkeypatch.setattr(driver, "time", SimpleNamespace(monotonic=lambda: 0.03 * disk.syncs))
+        async with ports.node(1, path=tmp_path / "1.db") as one, ports.node(2):
+            await one.wait_connected()
+            syncs_at_frames = []
+            monkeypatch.setattr(one._driver.network, "write", lambda *_: syncs_at_frames.append(disk.syncs))
+            for _ in range(20):
+                await one.send(b"")
+            assert max(later - earlier for earlier, later in pairwise(syncs_at_frames)) <= 3
+
+    @in_event_loop
+    async def test_a_loop_that_ends_with_nothing_to_store_lets_its_frames_leave(self, ports, tmp_path, monkeypatch):
+        monkeypatch.setattr(driver, "time", SimpleNamespace(monotonic=lambda: 0))
+        async with ports.node(1, path=tmp_path / "1.db") as one, ports.node(2) as two:
+            await one.wait_connected()
+            for _ in range(10):
+                await one.send(bytes(driver.MAX_REDO_BYTES + 1))
+            await one.dismiss([])
+            await asyncio.wait_for(read(two, 10), 5)
 
     @in_event_loop
     async def test_a_failed_sync_stops_the_node_before_it_transmits(self, ports, tmp_path, disk):
