@@ -32,6 +32,7 @@ RECORD_KEY, STEPS_KEY = "log", "steps"
 STEPS_ENDED_KEY = "steps ended"
 """Marks that steps were left out. The file of steps then takes no more, since a replay could not cross the gap."""
 DEFAULT_STEP_BYTES = 4 << 20
+EARLIER_FOLDER = ".earlier"
 
 _STEPS_START = b'{"format": "%s"' % STEPS_FORMAT.encode()
 _encode_json = json.JSONEncoder(default=str).encode
@@ -43,7 +44,7 @@ class EventLog:
     A node with storage writes lines before it commits their events, and commits the length of the file with them. A
     restart cuts off what lies beyond that length, so the log has each event exactly once. `stored` is what the storage
     holds, by key. If that is nothing, the node is new, and begins a new file: an audit cannot tell two runs apart.
-    No line is destroyed. What has to go is set aside in a hidden file beside the log.
+    No line is destroyed. What has to go is set aside in a hidden folder beside the log, which an audit skips.
 
     The file of steps ends when it has `max_step_bytes`. It is of use only with the whole log, so it is set aside if the
     log has been rotated. With `fsync`, the lines reach the disk before their commit does.
@@ -55,7 +56,8 @@ class EventLog:
     ) -> None:  # fmt: skip
         self._me, self._fields, self._max_step_bytes = me, fields, max_step_bytes
         path = Path(path)
-        self._events = _LineFile(path, RECORD_KEY, stored, fsync, b'{"process": "%d", "kind": "' % me)
+        self._aside = _choose_folder_aside(path)
+        self._events = _LineFile(path, RECORD_KEY, stored, fsync, b'{"process": "%d", "kind": "' % me, self._aside)
         self._steps: _LineFile | None = None
         # There is no place beside a log such as /dev/stdout.
         if _is_own_file(path) and not path.is_symlink() and os.access(path.parent, os.W_OK):
@@ -68,9 +70,9 @@ class EventLog:
     def _open_steps(self, path: Path, stored: Mapping[str, bytes], fsync: bool) -> None:
         if self._events.has_lost_lines or not self._max_step_bytes:
             with _translate_errors(path):
-                _set_aside(path)
+                _set_aside(path, self._aside)
         elif not stored or (path.exists() and STEPS_ENDED_KEY not in stored):
-            self._steps = _LineFile(path, STEPS_KEY, stored, fsync, _STEPS_START)
+            self._steps = _LineFile(path, STEPS_KEY, stored, fsync, _STEPS_START, self._aside)
 
     def write(self, history: list[Sent | Delivery], steps: list[StepRecord], epoch: int = 1) -> dict[str, bytes]:
         """Add a line for each event and each step, and return the records to commit, by key."""
@@ -111,7 +113,9 @@ class EventLog:
 class _LineFile:
     """A file of JSON lines that begins with `start`, and whose committed length is in `stored` under `key`."""
 
-    def __init__(self, path: Path, key: str, stored: Mapping[str, bytes] | None, fsync: bool, start: bytes) -> None:
+    def __init__(
+        self, path: Path, key: str, stored: Mapping[str, bytes] | None, fsync: bool, start: bytes, aside: Path
+    ) -> None:
         self._path = path
         with _translate_errors(path):
             path.parent.mkdir(parents=True, exist_ok=True)
@@ -119,7 +123,7 @@ class _LineFile:
                 if not _continues_with(path, 0, start):
                     raise SetupError(f"{path} exists, and is no log of this process: give another log=, or move it")
                 if not stored:
-                    _set_aside(path)
+                    _set_aside(path, aside)
             self._file = open(path, "ab")  # noqa: SIM115
             status = os.fstat(self._file.fileno())
             self._inode, self.length = status.st_ino, status.st_size
@@ -127,7 +131,7 @@ class _LineFile:
             self.has_lost_lines = self.length < committed
             has_uncommitted = inode == self._inode and committed < self.length and _is_own_file(path)
             if has_uncommitted and _continues_with(path, committed, start, b'{"step": '):
-                _set_aside(path, committed)
+                _set_aside(path, aside, committed)
                 self.length = committed
             self._syncs = fsync and path.is_file()
             if self._syncs:
@@ -169,13 +173,20 @@ def _continues_with(path: Path, offset: int, *starts: bytes) -> bool:
     return any(start.startswith(data[: len(start)]) for start in starts)
 
 
-def _set_aside(path: Path, offset: int = 0) -> None:
-    """Move the bytes of a file from `offset` on, if it has any, to a new file `.NAME.1` or `.NAME.2` beside it."""
+def _choose_folder_aside(path: Path) -> Path:
+    """Return the first of `.earlier/1`, `.earlier/2` and so on beside a log that has neither its lines nor steps."""
+    path = Path(os.path.realpath(path))
+    targets = (path.parent / EARLIER_FOLDER / str(number) / path.name for number in count(1))
+    return next(target.parent for target in targets if not any(map(os.path.lexists, (target, locate_steps(target)))))
+
+
+def _set_aside(path: Path, folder: Path, offset: int = 0) -> None:
+    """Move the bytes of a file from `offset` on, if it has any, to a file of the same name in `folder`."""
     if not path.is_file() or path.stat().st_size <= offset:
         return
     path = path.resolve()
-    names = (path.with_name(f".{path.name.lstrip('.')}.{number}") for number in count(1))
-    target = next(name for name in names if not os.path.lexists(name))
+    folder.mkdir(parents=True, exist_ok=True)
+    target = folder / path.name
     if offset:
         with path.open("r+b") as file, target.open("xb") as copy:
             shutil.copymode(path, target)
@@ -184,7 +195,7 @@ def _set_aside(path: Path, offset: int = 0) -> None:
             file.truncate(offset)
     else:
         path.rename(target)
-    log.warning("lines of %s that are not of the node's present state are now in %s", path, target.name)
+    log.warning("the lines that an earlier run has left in %s are now in %s", path, folder)
 
 
 @contextmanager

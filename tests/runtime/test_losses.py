@@ -188,12 +188,24 @@ async def send_one(ports, me=1, **options):
 class TestLog:
     @in_event_loop
     async def test_the_files_of_each_earlier_run_are_set_aside(self, ports, tmp_path):
-        log, earlier = tmp_path / "1.ndjson", []
+        log, runs = tmp_path / "1.ndjson", []
         for log_steps in (1000, 1000, 0):
             await send_one(ports, log=log, log_steps=log_steps)
-            earlier += [file.read_bytes() for file in (log, locate_steps(log)) if file.exists()]
-        assert sorted(read_folder(tmp_path).values()) == sorted(earlier) and len(earlier) == 5
-        assert [name for name in read_folder(tmp_path) if not name.startswith(".")] == ["1.ndjson"]
+            runs.append(read_folder(tmp_path))
+        assert [read_folder(tmp_path / name) for name in (".earlier/1", ".earlier/2", ".")] == runs
+        assert list(map(len, runs)) == [2, 2, 1]
+
+    @pytest.mark.slow
+    @in_event_loop
+    async def test_each_run_can_be_audited_by_itself(self, ports, tmp_path):
+        for count in (3, 1):
+            async with ports.node(1, log=tmp_path / "1.ndjson") as one, ports.node(2, log=tmp_path / "2.ndjson") as two:
+                await asyncio.gather(*(one.send(b"") for _ in range(count)))
+                await read(two, count)
+        for folder, steps in ((tmp_path, 2), (tmp_path / ".earlier" / "1", 6)):
+            command = [sys.executable, "-m", "precede", "audit", folder, "--model", "ks"]
+            done = subprocess.run(command, capture_output=True, text=True)
+            assert done.returncode == 0 and f"the same {steps} steps" in done.stdout, done.stdout
 
     @pytest.mark.parametrize("name", ["app.log", "2.ndjson", "2.db", "link", "beside"])
     @pytest.mark.parametrize("state", ["none", "new", "old"])
@@ -220,7 +232,7 @@ class TestLog:
         kept, forgotten = log.read_text().splitlines(keepends=True)
         async with ports.node(2):
             await send_one(ports, path=tmp_path / "copy.db", log=log)
-        assert (tmp_path / ".1.ndjson.1").read_text() == forgotten not in log.read_text()
+        assert (tmp_path / ".earlier/1/1.ndjson").read_text() == forgotten not in log.read_text()
         log.write_text(before := log.read_text() + "a note\n")
         await send_one(ports, path=tmp_path / "copy.db", log=log)
         assert log.read_text().startswith(before) and before.startswith(kept)

@@ -120,7 +120,8 @@ class TestByDefault:
             assert is_held and await read(two, 2) == [b"first", b"second"]
 
     @in_event_loop
-    async def test_calls_that_wait_together_share_a_sync(self, ports, tmp_path, disk):
+    async def test_calls_that_wait_together_share_a_sync(self, ports, tmp_path, disk, monkeypatch):
+        monkeypatch.setattr(driver, "time", SimpleNamespace(monotonic=lambda: 0))  # no step is put off to a tick
         async with ports.node(1, path=tmp_path / "1.db") as one:
             async with ports.node(2) as two:
                 await asyncio.gather(*(two.send(b"") for _ in range(200)))
