@@ -54,7 +54,7 @@ def test_the_walks_of_a_faithful_module_are_all_replayed(monkeypatch):
     monkeypatch.setattr(tlc_check, "DEFAULT_SENDS", 2)
     result = precede.tlc("rst", processes=3)
     walks = result.as_json()["walks"]
-    assert result.holds and (walks["sends"], walks["walks"]) == (8, 100) and walks["steps"] >= 100 * 16
+    assert result.holds and (walks["sends"], walks["walks"]) == (8, 25) and walks["steps"] >= 25 * 16
 
 
 @needs_java

@@ -81,7 +81,7 @@ SEARCH_ERRORS = (ModelError, SpecificationError)
 MAX_GRAPH_STATES = 200_000
 """The most states that TLC writes unasked, to locate a disagreement. Each takes a few kilobytes on disk."""
 
-WALKS, WALK_SENDS = Simulation(walks=100, depth=60), 8
+WALKS, WALK_SENDS = Simulation(walks=25, depth=60), 8
 """The random walks that follow the default bound."""
 WRITTEN_SENDS = 2
 """The bound whose states are compared before a module is written."""
@@ -115,6 +115,8 @@ class TlcRun:
     display: SpecProgress | None = None
     """Gets the phases of a cross-check, and its early results."""
     started: float = field(default_factory=time.monotonic, repr=False)
+    is_short: bool = False
+    """Whether TLC is expected to end within seconds."""
 
     @property
     def seconds_left(self) -> float | None:
@@ -158,7 +160,8 @@ class TlcRun:
             loaded.name, loaded.readings, self.problem.bounds, self.problem.properties, settings=loaded.settings,
             workers=self.workers, time_limit=self.seconds_left, memory=self.memory_limit, on_progress=self.on_progress,
             temporal=self.temporal, symmetry=self.symmetry, coverage=self.coverage, simulate=self.simulation,
-            dump=dump, graph=graph, walks=walks, judge=judge, jar=self.jar, examine=examine, explain=explain,
+            dump=dump, graph=graph, walks=walks, is_short=self.is_short, judge=judge, jar=self.jar, examine=examine,
+            explain=explain,
         )  # fmt: skip
         if forms := get_state_mapping(loaded.name).dict_forms:
             states = chain(result.trace, read_dump(dump) if dump and result.complete else ())
@@ -378,10 +381,11 @@ def cross_check_by_default(run: TlcRun, compares_states: bool, reports_replay: b
     """
     whole = run
     with suppress(ModelError):  # the search reports it, unless a violation comes first
-        if may_narrow and run.problem.bounds.sends not in run.count_states(COMPARED_SENDS, COMPARED_STATES):
+        if may_narrow and run.problem.bounds.sends not in run.count_states(COMPARED_SENDS, QUICK_STATES):
             whole = run.with_bounds(replace(run.problem.bounds, dests="unicast"))
     if whole is not run:
-        result = cross_check_with_tlc(run.with_sends(PREVIEW_SENDS), compares_states, reports_replay)
+        preview = replace(run.with_sends(PREVIEW_SENDS), is_short=True)
+        result = cross_check_with_tlc(preview, compares_states, reports_replay)
         if not result.holds or not result.state_sets:
             return result
         run.log(f"with {counted(PREVIEW_SENDS, 'multicast')}, {summarize_state_sets(result.state_sets)}")
@@ -390,7 +394,7 @@ def cross_check_by_default(run: TlcRun, compares_states: bool, reports_replay: b
         return result
     try:
         longer = replace(run.with_sends(WALK_SENDS), workers=1, temporal=(), symmetry=False, coverage=False)
-        return _add_walks(replace(longer, simulation=WALKS), result)
+        return _add_walks(replace(longer, simulation=WALKS, is_short=True), result)
     except TimeoutError as late:
         return replace(result, walks_stopped=late.args[0])
     except KeyboardInterrupt:

@@ -29,6 +29,7 @@ from ..common.process import (
     diagnose_incomplete,
     simulation_options,
 )
+from ..specs.spec_tools import QUICK_START_OPTIONS
 from .configuration import (
     SEMANTIC_VARIANTS,
     STEP_ORDER,
@@ -61,6 +62,7 @@ def run_tlc(
     coverage: bool = False,
     simulate: Simulation | None = None,
     walks: Path | None = None,
+    is_short: bool = False,
     judge: bool = True,
     jar: str | Path | None = None,
     examine: Callable[[str], Findings] | None = None,
@@ -81,6 +83,7 @@ def run_tlc(
         coverage: Count the steps of each action.
         simulate: Take random walks. The result is incomplete unless they find a violation.
         walks: A folder that receives a file for each of these walks.
+        is_short: The run takes only seconds, so Java is set up for a quick start.
         judge: If False, TLC checks no invariant, not even TypeOK, and so explores the whole bound.
         jar: The TLC to use.
         examine: Gets the text of the configuration after a search that ended, and says what else limits its verdict.
@@ -112,7 +115,17 @@ def run_tlc(
             folder = Path(name)
             write_specification(folder, model, cfg)
             (folder / "walks").mkdir()
-            command = build_tlc_command(java, jar, folder, SPEC_MODULES[model], workers, memory, bool(dump), options)
+            command = build_tlc_command(
+                java,
+                jar,
+                folder,
+                SPEC_MODULES[model],
+                workers,
+                memory,
+                bool(dump),
+                options,
+                java_options=QUICK_START_OPTIONS if is_short else (),
+            )
             process = TlcProcess(time_limit, on_progress)
             process.run(command, folder)
             if dump is not None and process.finished:

@@ -104,12 +104,7 @@ class SpecSetup:
         if run.config:
             raise UsageError(f"--config {run.config}: name a configuration, not a module")
         has_actions = workspace.locate_definition("Init") and workspace.locate_definition("Next")
-        formulas = [
-            name
-            for module in workspace.list_extended()
-            for name, body in DEFINITION.findall(workspace.read_source(module))
-            if re.match(INIT_AND_NEXT if has_actions else ANY_SPECIFICATION, body) and name not in run.properties
-        ]
+        formulas = self._list_definitions(INIT_AND_NEXT if has_actions else ANY_SPECIFICATION)
         if workspace.locate_definition("Spec", workspace.list_extended() if formulas else ()):
             text = "SPECIFICATION Spec"
         elif formulas:
@@ -122,6 +117,12 @@ class SpecSetup:
             return None, ""
         self.warnings.append(f"there is no {file.name}, so {text} was assumed; --config names a configuration")
         return None, text
+
+    def _list_definitions(self, beginning: re.Pattern[str]) -> list[str]:
+        """Return the names of the definitions that begin so, except the properties to check."""
+        code = "\n".join(map(self.workspace.read_source, self.workspace.list_extended()))
+        names = [name for name, body in DEFINITION.findall(code) if beginning.match(body)]
+        return [name for name in names if name not in self.run.properties]
 
     def _check_config(self) -> None:
         """Refuse a configuration of which TLC would read only the beginning, and warn of settings without effect."""
