@@ -70,6 +70,10 @@ class LocalEvent(NamedTuple):
     depends_on: int
     """The number of the event of the same process on which this one depends; 0 for none."""
 
+    def __hash__(self) -> int:
+        # Tuples cache no hash, so that of the send's own events, and of theirs, would take exponential time.
+        return hash((self.sent and self.sent.message, self.depends_on))
+
 
 class Past(NamedTuple):
     """The causal past of a process state or of a send: all sends and deliveries that happened before it.
@@ -104,12 +108,19 @@ class Past(NamedTuple):
 
     def behind(self, number: int) -> frozenset[MessageId]:
         """Return the messages on whose sends local event `number` depends, including its own; empty for 0."""
-        if number == 0:
-            return frozenset()
-        event = self.events[number - 1]
-        own = frozenset() if event.sent is None else event.sent.must_precede() | {event.sent.id}
-        # For a send, `must_precede` has already followed its dependency.
-        return own | (frozenset() if event.kind == "send" else self.behind(event.depends_on))
+        messages: set[MessageId] = set()
+        pending = [(self, number)]
+        while pending:
+            past, number = pending.pop()
+            if number == 0:
+                continue
+            kind, sent, depends_on = past.events[number - 1]
+            if kind != "send":  # the dependency of a send is followed below
+                pending.append((past, depends_on))
+            if sent is not None and sent.id not in messages:
+                messages.add(sent.id)
+                pending.append((sent.past, sent.depends_on or 0))
+        return frozenset(messages)
 
     def to(self, destination: int) -> frozenset[MessageId]:
         """Return the ids of the messages in this past that are addressed to `destination`."""
