@@ -17,7 +17,7 @@ import shutil
 import signal
 import sys
 import tempfile
-from collections.abc import Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator
 from dataclasses import fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -116,6 +116,20 @@ def pytest_make_parametrize_id(val: object) -> str | None:
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> shared_spark.Scheduling:
     """Return the scheduler that puts all tests of the shared Spark session on one worker."""
     return shared_spark.Scheduling(config, log)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
+    """Unless a test has the mark `samples`, let checks and proofs in this process take no samples beyond the bound.
+
+    They cost a second or two each time, and would find the planted bugs that test an engine or the prover. This is no
+    fixture, so that it also covers those of a wider scope.
+    """
+    with pytest.MonkeyPatch.context() as patches:
+        if not item.get_closest_marker("samples"):
+            patches.setattr("precede.checker.search.beyond.SIZES", ())
+            patches.setattr("precede.checker.replicas.check.ReplicaOptions.widen_beyond_bound", lambda *_: None)
+        return (yield)
 
 
 @pytest.fixture(autouse=True)

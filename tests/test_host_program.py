@@ -57,10 +57,10 @@ def test_a_program_observes_the_same_with_and_without_precede(run):
 @pytest.mark.parametrize(
     "job",
     [
-        "assert check('mine.py', sends=2).holds",
-        "import mine; assert check(mine.Mine, sends=2).holds",
+        "assert check('mine.py', sends=2, strict=False).holds",
+        "import mine; assert check(mine.Mine, sends=2, strict=False).holds",
         "import mine; shop.SLACK = 1; assert check('mine.py').verdict == 'violated'",
-        "assert check('../env/mine.py', sends=2).holds",
+        "assert check('../env/mine.py', sends=2, strict=False).holds",
         "assert prove('mine.py', property='CausalOrder').exit_code == 0",
         "precede.runtime.Core('mine.py:Mine', me=1, processes=3)",
     ],
@@ -76,7 +76,7 @@ def test_a_job_opens_only_sources_and_touches_no_proxy(job, run):
 @pytest.mark.every_change
 @pytest.mark.slow
 def test_a_job_reads_no_module_that_the_model_does_not_import(run):
-    job = "opened.clear(); check('../env/mine.py', sends=2)"
+    job = "opened.clear(); check('../env/mine.py', sends=2, strict=False)"
     assert json.loads(run("watched", "program.py", IMPORTS, job))["opened"] == []
 
 

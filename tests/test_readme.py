@@ -27,6 +27,7 @@ from tests.common.support.manuals import (
     run_and_compare,
 )
 
+pytestmark = pytest.mark.samples
 ROOT = Path(__file__).parent.parent
 TOP_FOLDERS = ("models", "checker", "tla", "proofs")
 INCLUDED_FILE = re.compile(r'^ +```\w+\n +--8<-- ".*"\n +```$', re.MULTILINE)

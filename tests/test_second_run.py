@@ -45,7 +45,7 @@ FILES = {
 """The right and the wrong text of each file. Both have one size."""
 SEARCH = '"{0}/mine.py", sends=2, processes=2, property=["CausalOrder", "{0}/rules.py:small"]'
 JOBS = {
-    "check": f"precede.check({SEARCH}, workers=1)",
+    "check": f"precede.check({SEARCH}, strict=False, workers=1)",
     "explore": f"precede.explore({SEARCH}, out='explored')",
     "audit": "precede.audit('{0}/chat.log', out='audited')",
     "follow": "precede.audit('{0}/chat.log', model='{0}/mine.py:Mine', out='followed')",
@@ -157,9 +157,9 @@ SETTINGS = (
     "vectors.Mine.slack = 1",
 )
 CHECKS = (
-    "precede.check(model, sends=2, processes=2, workers=1)",
-    "precede.check(model, sends=2, processes=2, workers=1, property=typed)",
-    "precede.check(model, sends=4, processes=3, workers=1)",  # enough calls for the model to be instrumented
+    "precede.check(model, sends=2, strict=False, processes=2, workers=1)",
+    "precede.check(model, sends=2, strict=False, processes=2, workers=1, property=typed)",
+    "precede.check(model, sends=4, strict=False, processes=3, workers=1)",  # so many calls instrument the model
 )
 
 

@@ -9,6 +9,7 @@ import pytest
 
 from tests.common.support.manuals import find_sessions, run_and_compare
 
+pytestmark = pytest.mark.samples
 TEXT = (Path(__file__).parent.parent / "docs" / "tutorial.md").read_text(encoding="utf-8")
 BLOCKS = re.findall(r"^```(\w+)\n(.*?)^```$", TEXT, re.DOTALL | re.MULTILINE)
 FILE_HEADER = re.compile(r"# (\w+\.py)(, continued)?(?:, from (\w+ \w+) on)?\n")

@@ -144,9 +144,9 @@ COMPUTED_NAME = 'import os, pathlib\nSLACK = int(pathlib.Path(os.environ["EXTRA"
 EDIT_OF_DATA = """
 import pathlib
 import config, precede
-print(precede.check("mine.py", sends=2).verdict)
+print(precede.check("mine.py", sends=2, strict=False).verdict)
 pathlib.Path("extra").write_text("1")
-precede.check("mine.py", sends=2)
+precede.check("mine.py", sends=2, strict=False)
 """
 
 

@@ -56,9 +56,10 @@ def _search_with_z3(options: CheckOptions, problem: Problem, progress: ProgressL
 def _search_directed(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> JobResult:
     from precede.checker.search.directed.driver import find_violations
 
+    seconds = options.time_limit and options.time_limit - (problem.limits.spent if problem.limits else 0.0)
     return find_violations(
         problem.calls.loaded, problem.bounds, problem.properties, runs=options.max_runs, seed=options.seed,
-        seconds=options.time_limit, on_text=text_callback(progress), ends_early=options.may_end_sampling_early,
+        seconds=seconds, on_text=text_callback(progress), ends_early=options.may_end_sampling_early,
     )  # fmt: skip
 
 

@@ -241,22 +241,24 @@ class CheckOptions(LimitOptions, ProblemOptions):
         get_args(SearchOrder),
         section=Section.SEARCH,
     )
-    seed: int = option(0, "Seed of --search random and directed, and of --strict.", SEED, "N", section=Section.SEARCH)
+    seed: int = option(
+        0, "Seed of the sampled runs, and of --search random and directed.", SEED, "N", section=Section.SEARCH
+    )
     walks: int = option(
         SearchOptions.walks, "The number of runs that --search random tries.", Integer(1), "N", section=Section.SEARCH
     )
     runs: int | None = option(
         None,
-        "With --search directed or --strict: the most random runs to try.  "
-        f"[default: {DEFAULT_RUNS}; with --strict, up to 200]",
+        "The number of runs to sample beyond the bound, or with --search directed the most to try.  "
+        f"[default: as many as take a second or two; with --search directed, {DEFAULT_RUNS}]",
         Integer(1),
         "N",
         section=Section.SEARCH,
     )
     strict: bool = option(
-        False,
-        "For CI: a run that fails beyond the bound decides the verdict and the exit code. Such runs are then sampled "
-        "even with --sends.",
+        True,
+        "Also sample runs with more sends and processes; one that fails is the verdict. --no-strict searches the bound "
+        "alone.",
         section=Section.SEARCH,
     )
     sizes: bool = option(
@@ -292,18 +294,16 @@ class CheckOptions(LimitOptions, ProblemOptions):
     def __post_init__(self) -> None:
         mode = self.mode
         validate(self)
+        if not self.strict and not self._is_exhaustive:
+            raise UsageError(f"--no-strict cannot be used with {mode.value or '--search random'}")
         if mode in ACCEPTED:
             refuse_other_options(self, ACCEPTED[mode], f"cannot be used with {mode.value}")
         if mode is not Mode.Z3:
             refuse_options(self, ["steps"], f"needs {Mode.Z3.value}")
-        if mode is not Mode.DIRECTED and not self.strict:
-            refuse_options(self, ["runs"], f"needs {Mode.DIRECTED.value} or --strict")
+        if mode is not Mode.DIRECTED and not self.samples_beyond:
+            refuse_options(self, ["runs"], self._explain_no_samples())
         if self.sends == "auto" and (mode is not Mode.EXPLORE or self.search == "random"):
             raise UsageError(f"--sends auto cannot be used with {mode.value or '--search random'}; give a number")
-        if self.strict:
-            refuse_options(self, ("scenario", "program", "replica"), "cannot be used with --strict")
-        if self.search == "random":
-            refuse_options(self, ["strict"], "cannot be used with --search random")
         if mode is Mode.Z3:
             validate(self, Z3_RULES)
 
@@ -346,8 +346,14 @@ class CheckOptions(LimitOptions, ProblemOptions):
 
     @property
     def samples_beyond(self) -> bool:
-        """Whether a user's model that holds is also sampled beyond the bound: if the user has not chosen the sends."""
-        return self.sends is None and self.scenario is None and self.program is None
+        """Whether runs beyond the bound are sampled, if none within it fails. A scenario bounds everything."""
+        return self.strict and self._is_exhaustive and self.scenario is None
+
+    def _explain_no_samples(self) -> str:
+        """Return the end of the message that refuses an option of the samples."""
+        if self.search == "random":
+            return "cannot be used with --search random, which has --walks instead"
+        return f"cannot be used with {'--scenario' if self.strict else '--no-strict'}, which samples no runs"
 
     @property
     def may_end_sampling_early(self) -> bool:
@@ -463,8 +469,8 @@ class CheckOptions(LimitOptions, ProblemOptions):
         if self.search == "random":
             refuse_options(self, ["max_states"], "cannot be used with --search random, which has --walks instead")
         else:
-            if not self.strict:
-                refuse_options(self, ["seed"], "needs --search random, --search directed or --strict")
+            if not self.samples_beyond:
+                refuse_options(self, ["seed"], self._explain_no_samples())
             refuse_options(self, ["walks"], "needs --search random")
         order = "bfs" if self.search == "auto" else self.search
         if order != "bfs":
@@ -476,7 +482,7 @@ class CheckOptions(LimitOptions, ProblemOptions):
             order=order,
             keep="fingerprints" if self.fingerprints else "rows",
             symmetry=self.symmetry,
-            seed=SearchOptions.seed if self.strict else self.seed,  # with --strict, it is only for the samples
+            seed=self.seed if order == "random" else SearchOptions.seed,  # otherwise it is only for the samples
             walks=self.walks,
             ends_early=self.search != "random" or self.may_end_sampling_early,
             assume_symmetry=self.assume_symmetry,

@@ -64,16 +64,17 @@ def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Jo
         problem = options.build_problem()
         if not options.properties and options.mode in (Mode.EXPLORE, Mode.DIRECTED):
             problem = with_default_integrity(problem)
-        if options.possible:
-            from .questions import answer_questions, select_questions
-
-            negations = select_questions(options, problem)
         if progress is not None:
             progress.update(STARTING)
         run = _explore if options.mode is Mode.EXPLORE else run_special_mode
-        report = run(options, problem, progress)
         if options.possible:
-            report = answer_questions(options, replace(problem, properties=negations), report, progress)
+            from .questions import check_with_questions
+
+            report: JobResult = check_with_questions(
+                options, problem, lambda one: run(options, one, progress), progress
+            )
+        else:
+            report = run(options, problem, progress)
         if options.program is not None:
             _ = report.trace  # recording it may need the program, which ends with this block
         return report
@@ -83,8 +84,8 @@ def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | N
     """Run the search of a plain check, and qualify its outcome.
 
     Minimality without declared facts is decided by removing parts of the header. A violation gets a hint if messages to
-    oneself cause it, and "holds" is qualified if the bound was too small for any violation. A model that holds may also
-    be sampled beyond the bound.
+    oneself cause it, and "holds" is qualified if the bound was too small for any violation. If no run within the bound
+    fails, samples beyond it decide.
     """
     from precede.checker.core.vacuity import qualify_unbreakable_order
     from precede.checker.search.self_hint import hinting_at_self_messages, suggest_self_messages
@@ -106,14 +107,12 @@ def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | N
             hint = outcome.hint or suggest_self_messages(problem, checked.name, checked.witness.schedule)
             outcome = replace(outcome, hint=hint)
     result = qualify_unbreakable_order(outcome.result)
-    is_sampled = options.strict or (options.samples_beyond and not problem.calls.loaded.built_in)
-    if result.verdict == Verdict.HOLDS and is_sampled:
-        from .beyond_bound import OutcomeWithSamples, apply_strictly
+    outcome = outcome if result == outcome.result else replace(outcome, result=result)
+    if options.samples_beyond and result.complete and result.verdict != Verdict.VIOLATED:
+        from .beyond_bound import add_samples
 
-        problem = replace(problem, bounds=result.bounds)  # they differ after --sends auto
-        sampled = OutcomeWithSamples(problem, result, options.verbose, options=options, progress=progress)
-        return apply_strictly(sampled) if options.strict else sampled
-    return outcome if result == outcome.result else replace(outcome, result=result)
+        return add_samples(options, outcome, progress)
+    return outcome
 
 
 def _search_within_bounds(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> CheckOutcome:
@@ -272,7 +271,7 @@ def check(
     seed: int = CheckOptions.seed,
     walks: int = CheckOptions.walks,
     runs: int | None = None,
-    strict: bool = False,
+    strict: bool = True,
     sizes: bool = False,
     silence: int | None = None,
     verbose: bool = False,
@@ -293,9 +292,8 @@ def check(
     `possible` takes functions like `property`, and asks whether each is true in some run. If one never is, the verdict
     is "violated". The result's `possible` has the answers, and without a counterexample `trace` is an example run.
 
-    If your own model holds and `sends` is not given, a few runs beyond the bound are sampled. `beyond["failure"]`
-    describes one that fails, or is None, and `trace` has that run. The verdict stays that of the bound, unless you give
-    `strict=True`, which samples even with `sends`, and takes `runs` and `seed`.
+    If no run within the bound fails, runs with more sends and processes are sampled, and one that fails is the verdict.
+    `beyond` describes them, `runs` and `seed` choose others, and `strict=False` searches the bound alone.
 
     `sends="auto"` checks 1, 2, ... sends until a violation or a limit (by default 60 seconds), and answers for the last
     bound that it finished. If a limit stops any other check, `completed` has the largest bound that was finished.
@@ -319,8 +317,4 @@ def check(
             raise_if_interrupted(result.stopped)
         save_trace(result.trace, trace)
         save_other_traces(report, trace)
-        if result.json.get("beyond"):
-            from .beyond_bound import announce_failure
-
-            announce_failure(getattr(report, "report", report))  # the part about the properties
     return result

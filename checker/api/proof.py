@@ -139,7 +139,7 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Ou
             problem, hints, seeds=options.seeds, effort=options.effort, seconds=options.time_limit,
             on_text=text_callback(progress), may_lower_sends=options.sends is None, keep_induction=True,
             tests_refused=True, has_default_bound=options.sends is None and options.processes == DEFAULT_PROCESSES,
-            also_sought=also_sought,
+            takes_samples=True, also_sought=also_sought,
         )  # fmt: skip
         flags = _list_model_flags(options)
         explain_outcome(outcome, hints, flags, formulas=options.formulas)

@@ -1,12 +1,12 @@
 """`precede check --possible`: answers each question by a search for a violation of its negation.
 
-That search follows the check of the properties, with the same bound, engine and limits. So the properties get the same
-result as without a question.
+That search has the bound, the engine and the limits of the check, and its samples beyond the bound. It comes before the
+check of the properties, since an example is usually found long before all runs are explored.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
@@ -23,15 +23,46 @@ from precede.checker.core.trace.data import Example
 from precede.checker.render.answer_report import arrange_answers
 from precede.checker.render.report import describe_bounds, describe_runs, explain_incomplete
 from precede.checker.render.run_report import counterexample_lines
+from precede.checker.search.beyond import Samples
+from precede.checker.support.clock import search_time
 from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import ProgressLine, text_callback
-from precede.checker.support.stop_reason import is_interrupt
+from precede.checker.support.stop_reason import StopReason, is_interrupt, raise_if_interrupted, reason_of
 from precede.checker.support.verdicts import Verdict, append_restrictions
 from precede.models.references import split_file_reference
+from .beyond_bound import take_samples
 from .check_options import CheckOptions, Mode
 
+PROPERTIES_SHARE = 0.1
+"""The share of the time limit that the properties get even if the questions have used it all."""
 
-def select_questions(options: CheckOptions, problem: Problem) -> tuple[UserProperty, ...]:
+
+def check_with_questions(
+    options: CheckOptions, problem: Problem, check: Callable[[Problem], JobResult], progress: ProgressLine | None
+) -> OutcomeWithAnswers:
+    """Answer the questions, and `check` the problem's properties. Raises KeyboardInterrupt at Ctrl-C before that."""
+    negated, limits = replace(problem, properties=_select_questions(options, problem)), problem.limits or Limits()
+    if options.sends == "auto":  # only that check tells the bound. It uses all its time, so they get as much again
+        report = check(problem)
+        checked: Any = getattr(report, "result", report)
+        negated = replace(
+            negated, bounds=checked.bounds, limits=replace(limits, seconds=limits.seconds or AUTO_SECONDS)
+        )
+        if is_interrupt(checked.stopped):
+            answers = [Answer(property_name(item), None, stopped=checked.stopped) for item in negated.properties]
+        else:
+            answers = _find_answers(options, negated, progress)
+        return OutcomeWithAnswers(report, tuple(answers), options.verbose)
+    started = search_time()
+    answers = _find_answers(options, negated, progress)
+    for answer in answers:
+        raise_if_interrupted(answer.stopped)
+    spent = min(search_time() - started, (1 - PROPERTIES_SHARE) * (limits.seconds or 0.0))
+    report = check(replace(problem, limits=replace(limits, spent=spent)))
+    return OutcomeWithAnswers(report, tuple(answers), options.verbose)
+
+
+def _select_questions(options: CheckOptions, problem: Problem) -> tuple[UserProperty, ...]:
     """Return the negation of each question. Raises a PrecedeError for a mistake, or if the engine refuses one."""
     for spec in options.possible:
         if isinstance(spec, str) and not split_file_reference(spec):
@@ -52,30 +83,41 @@ def _negate(item: UserProperty) -> UserProperty:
     return replace(item, judge=lambda **values: not item.judge(**values), is_question=True)
 
 
-def answer_questions(
-    options: CheckOptions, problem: Problem, report: JobResult, progress: ProgressLine | None
-) -> OutcomeWithAnswers:
-    """Add the answers to the `report` on the properties. The properties of `problem` are the negated questions."""
-    checked: Any = getattr(report, "result", report)
+def _find_answers(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> list[Answer]:
+    """Answer the questions whose negations are the properties of `problem`."""
+    calls, search = ModelCalls(problem.calls.loaded, problem.bounds), replace(problem.search, ends_early=False)
+    problem, started = replace(problem, calls=calls, search=search), search_time()
     if options.mode is Mode.DIRECTED:
-        seconds, stopped = checked.statistics.seconds, checked.statistics.stopped
-    else:
-        seconds, stopped = checked.seconds, checked.stopped
-    bounds, limits = checked.bounds, replace(problem.limits or Limits(), spent=seconds)
-    if options.sends == "auto":  # that check uses all its time, so the questions get as much again
-        limits = replace(limits, seconds=limits.seconds or AUTO_SECONDS, spent=0.0)
-    search = replace(problem.search, ends_early=False)
-    problem = replace(
-        problem, calls=ModelCalls(problem.calls.loaded, bounds), bounds=bounds, limits=limits, search=search
-    )
-    if is_interrupt(stopped):
-        runs = f"runs of {describe_bounds(bounds)}"
-        answers = [Answer(property_name(item), runs, stopped=stopped) for item in problem.properties]
-    elif options.mode is Mode.DIRECTED:
-        answers = list(_sample(options, problem, seconds, progress))
-    else:
-        answers = list(_search(problem, progress))
-    return OutcomeWithAnswers(report, tuple(answers), options.verbose)
+        return list(_sample(options, problem, progress))
+    answers = _search_short_runs_first(problem, progress)
+    for index, item in enumerate(problem.properties):
+        if any(is_interrupt(answer.stopped) for answer in answers) or not options.samples_beyond:
+            break
+        if answers[index].steps is None:
+            samples = take_samples(options, replace(problem, properties=(item,)), search_time() - started, progress)
+            answers[index] = _update_answer(answers[index], samples)
+    return answers
+
+
+def _update_answer(answer: Answer, samples: Samples) -> Answer:
+    if trace := samples.violation:
+        runs = f"sampled runs beyond the bound, of {describe_bounds(trace.bounds)}"
+        return Answer(answer.name, runs, len(trace.steps), trace=_as_example(trace))
+    return replace(answer, stopped=samples.stopped or answer.stopped)
+
+
+def _search_short_runs_first(problem: Problem, progress: ProgressLine | None) -> list[Answer]:
+    """Search a large bound only if its shortest runs leave a question open. Histories do not end at an example."""
+    from precede.checker.search.dispatch import SHORT_SEARCH_STATES
+    from precede.checker.search.histories.applicability import is_long_search
+
+    limits, started = problem.limits or Limits(), search_time()
+    if is_long_search(problem.bounds) and problem.search.engine == "auto" and limits.states is None:
+        short = replace(problem, search=replace(problem.search, engine="states"))
+        answers = list(_search(replace(short, limits=replace(limits, states=SHORT_SEARCH_STATES)), progress))
+        if all(reason_of(answer.stopped) is not StopReason.STATE_LIMIT for answer in answers):
+            return answers
+    return list(_search(replace(problem, limits=replace(limits, spent=search_time() - started)), progress))
 
 
 def _search(problem: Problem, progress: ProgressLine | None) -> Iterator[Answer]:
@@ -96,13 +138,12 @@ def _search(problem: Problem, progress: ProgressLine | None) -> Iterator[Answer]
         yield Answer(found.name, append_restrictions(runs, clauses), stopped=stopped)
 
 
-def _sample(options: CheckOptions, problem: Problem, spent: float, progress: ProgressLine | None) -> Iterator[Answer]:
+def _sample(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Iterator[Answer]:
     from precede.checker.search.directed.driver import find_violations
 
-    seconds = options.time_limit and max(0.0, options.time_limit - spent)
     result = find_violations(
         problem.calls.loaded, problem.bounds, problem.properties, runs=options.max_runs, seed=options.seed,
-        seconds=seconds, on_text=text_callback(progress), keeps_processes=True,
+        seconds=options.time_limit, on_text=text_callback(progress), keeps_processes=True,
     )  # fmt: skip
     runs = f"sampled runs of {describe_bounds(problem.bounds)}"
     for name in result.properties:

@@ -149,7 +149,7 @@ def build_check_command(model: str, bounds: Bounds, engine: str = "states", work
     """Build the `precede check` command line to measure."""
     command = [*PRECEDE, "check", model, "--engine", engine, *(("--workers", str(workers)) if workers else ())]
     command += ["--processes", str(bounds.processes), "--sends", str(bounds.sends), "--dests", bounds.dests]
-    return [*command, "--channel", bounds.channel, "--json", "-"]
+    return [*command, "--channel", bounds.channel, "--no-strict", "--json", "-"]
 
 
 def run_child(command: Sequence[str], complete: bool = True, **options: Any) -> ChildResult:

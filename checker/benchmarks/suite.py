@@ -259,6 +259,8 @@ class Suite:
         """Run the job once, with the installation of precede that `command` starts."""
         self._reference = None
         arguments = [*shlex.split(case.arguments), "--time-limit", f"{self.seconds:g}", "--json", "-"]
+        if case.subcommand == "check" and command is PRECEDE:  # the other tools search the bound alone
+            arguments.append("--no-strict")
         command = [*command, case.subcommand, *arguments]
         with temporary_folder(parent=folder) as cache:
             variables = {"PRECEDE_CACHE_DIR": cache} if case.first_use else {}

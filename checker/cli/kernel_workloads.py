@@ -127,6 +127,8 @@ def run_command(line: str) -> None:
     """Run a precede command with its output captured. Raises RuntimeError if it ends without a result."""
     name, *arguments = line.split()
     command = {"audit": audit, "check": check, "study": study}[name]
+    if command is check:  # samples call no kernel
+        arguments.append("--no-strict")
     output = io.StringIO()
     with redirect_stdout(output), redirect_stderr(output):
         code = command.main(arguments, prog_name=f"precede {name}", standalone_mode=False) or 0

@@ -20,11 +20,11 @@ class Answer:
     """What a search of the `runs`, as in "runs of 3 processes ...", says about the question `name`.
 
     An example run has so many `steps`, and is the `trace` if it could be recorded. Without one, `stopped` says why the
-    search has not covered all runs, if it has not.
+    search has not covered all runs, if it has not. `runs` is None if it has not begun.
     """
 
     name: str
-    runs: str
+    runs: str | None
     steps: int | None = None
     is_shortest: bool = False
     trace: Any = None
@@ -48,6 +48,8 @@ class Answer:
         if self.steps is not None:
             run = "a shortest such run" if self.is_shortest else "the run that was found"
             return f"possible: {self.name}; {run} has {counted(self.steps, 'step')}; in {self.runs}"
+        if self.runs is None:
+            return f"incomplete: {self.stopped}; no run was searched for {self.name}"
         if self.stopped:
             return f"incomplete: {self.stopped}; {self.name} was not true so far in {self.runs}"
         return f"never within this bound: {self.name} is true in none of the {self.runs}"

@@ -248,6 +248,12 @@ def _load_scenario(options: ProblemOptions) -> Scenario | None:
     return load_scenario(options.scenario)
 
 
+def read_declarations(model: Model) -> dict[str, int]:
+    """Return the most `processes` and `sends` that a model is made for, as far as its class declares them."""
+    attributes = {name: getattr(model, name) for name in ("processes", "sends") if hasattr(type(model), name)}
+    return {name: value for name, value in attributes.items() if isinstance(value, int) and value > 0}
+
+
 def _choose_bounds(options: ProblemOptions, model: Model, properties: tuple[str | UserProperty, ...]) -> Bounds:
     """Return the bounds that the options give, with defaults that suit the model and the properties."""
     defaults: dict[str, Any] = {
@@ -261,6 +267,7 @@ def _choose_bounds(options: ProblemOptions, model: Model, properties: tuple[str 
         defaults["sends"] = own.sends
         if (options.self_addressed or model.self_messages) == "forbidden":
             defaults["processes"] = own.processes
+    defaults |= {name: min(limit, defaults[name]) for name, limit in read_declarations(model).items()}
     values = {field.name: getattr(options, field.name) for field in fields(Bounds)}
     given = {name: value for name, value in values.items() if value is not None}
     # The option `groups` is text, and the field of `Bounds` has sets.

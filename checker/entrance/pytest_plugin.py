@@ -1,8 +1,7 @@
 """A pytest plugin: a failed `assert result.holds` shows the whole result, with its diagram.
 
 pytest itself would cut the result down to one line. Likewise, a model's exception shows the model's frames and the run,
-and precede's own frames only with `--full-trace`. A run that fails beyond the bound of a check is listed among the
-warnings, even if its test passes. Switch the plugin off with `-p no:precede`.
+and precede's own frames only with `--full-trace`. Switch the plugin off with `-p no:precede`.
 """
 
 from __future__ import annotations
@@ -10,34 +9,13 @@ from __future__ import annotations
 import os
 import re
 import sys
-import traceback
-import warnings
 from collections.abc import Generator
 from typing import Any
 
 import pytest
 
-from precede.checker.support.hooks import beyond_failure_handlers
-
 RESULT_TYPES = {"precede.checker.api.results": "Checked", "precede.checker.core.job_result": "JobResult"}
 """Looked up only in modules that are loaded, so that the plugin costs other projects' tests nothing."""
-
-
-def pytest_configure(config: pytest.Config) -> None:
-    """Report each run that fails beyond the bound as a warning, at the line that has called `check`."""
-
-    def warn(report: str) -> None:
-        from precede.checker.output.error_report import is_callers_frame
-
-        frame, line = next(place for place in traceback.walk_stack(sys._getframe(1)) if is_callers_frame(place[0]))
-        message = warnings.WarningMessage(UserWarning(report), UserWarning, frame.f_code.co_filename, line)
-        test = os.environ.get("PYTEST_CURRENT_TEST", "").rpartition(" ")[0]
-        # This bypasses Python's filters: under `-W error`, a real warning would fail a test that passed before.
-        arguments = {"warning_message": message, "when": "runtest", "nodeid": test, "location": None}
-        config.hook.pytest_warning_recorded.call_historic(kwargs=arguments)
-
-    beyond_failure_handlers.append(warn)
-    config.add_cleanup(lambda: beyond_failure_handlers.remove(warn))
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -20,19 +20,24 @@ from precede.checker.programs import Program
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import flag_of, refuse_options
 from precede.checker.support.progress import STARTING, ProgressLine, text_callback
+from precede.checker.support.verdicts import Verdict
+from precede.models.references import split_file_reference
 from .class_source import remember_checked
 from .instances import Replicas
 from .problem import ReplicaProblem, build_replica_problem
+from .protocol import Interface
 from .search import ReplicaOutcome
 from .search.known import read_known
 from .search.sampling import SamplingOptions
-from .search.strategies import check_all_runs, check_random_runs, check_within_limits
+from .search.strategies import add_random_runs, check_all_runs, check_random_runs, check_within_limits
 from .source import ReplicaClass, open_source
 
 MAX_EXHAUSTED_KINDS = 16
 """With more kinds of operations, all runs of even two operations take minutes."""
 SAMPLED_OPERATIONS = 30
 """The most operations of a random run, unless --sends gives a number."""
+SAMPLED_RUNS = 50
+"""The number of random runs beyond the bound of an exhaustive search."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -41,8 +46,8 @@ class ReplicaOptions:
 
     Some mean something else here: `processes` counts the replicas, `sends` their operations, and `timers` how often a
     clock may jump ahead. `writers` of the replicas make operations, of the kinds `operations`. `reloads` bounds how
-    often a replica is saved and loaded again. `walks` is the number of random runs, and `answer_limit` the seconds to
-    wait for one answer.
+    often a replica is saved and loaded again. `walks` is the number of runs of a random search, and `runs` that of
+    the samples beyond the bound. `answer_limit` has the seconds to wait for one answer.
     """
 
     subject: Program | ReplicaClass
@@ -61,6 +66,8 @@ class ReplicaOptions:
     search: str = "bfs"
     seed: int = 0
     walks: int | None = None
+    strict: bool = True
+    runs: int | None = None
     known: tuple[str | Path, ...] = ()
     verbose: bool = False
     max_states: int | None = None
@@ -79,7 +86,13 @@ class ReplicaOptions:
         if values.get("search", "random") != "random":
             raise UsageError(f"--search {values['search']} cannot be used with a replica; give bfs or random")
         if "search" not in values and values.get("sends") != "auto":
-            refuse_options(options, ("seed", "walks", "known"), "needs --search random or --sends auto")
+            refuse_options(options, ("walks", "known"), "needs --search random or --sends auto")
+            if not options.strict:
+                refuse_options(options, ["seed"], "cannot be used with --no-strict, which samples no runs")
+        else:
+            refuse_options(options, ["runs"], "cannot be used with a random search of replicas, which has --walks")
+        if values.get("sends") == "auto" and not options.strict:
+            raise UsageError("--no-strict cannot be used with --sends auto, which begins with random runs of replicas")
         return cls(subject=subject, **values)
 
     @contextmanager
@@ -87,14 +100,29 @@ class ReplicaOptions:
         """Start the replicas, and yield the problem for an exhaustive search. Raises a PrecedeError for a mistake."""
         processes = ReplicaBounds(self.processes).processes
         with open_source(self.subject, self.answer_limit) as source, Replicas(source, processes) as replicas:
-            interface, bounds = replicas.start(), self._list_given_bounds()
-            operations = self.operations
-            if self.sends == "auto" or self.search == "random":
-                operations = operations or interface.operations
-                bounds.setdefault("reloads", 1 if interface.reload else 0)
-            if self.sends == "auto":
-                bounds["sends"] = MAX_SENDS
-            yield build_replica_problem(replicas, operations, self.properties, **bounds)
+            yield self._build_problem(replicas, replicas.start())
+
+    def _build_problem(self, replicas: Replicas, interface: Interface) -> ReplicaProblem:
+        operations, bounds = self.operations, self._list_given_bounds()
+        if self.sends == "auto" or self.search == "random":
+            operations = operations or interface.operations
+            bounds.setdefault("reloads", 1 if interface.reload else 0)
+        if self.sends == "auto":
+            bounds["sends"] = MAX_SENDS
+        return build_replica_problem(replicas, operations, self.properties, **bounds)
+
+    def widen_beyond_bound(self, problem: ReplicaProblem) -> ReplicaProblem | None:
+        """Return the problem of a random search without `sends`; None if that would have no property to check.
+
+        If `sends` is given, the user's own properties may be written for that bound, and are left out.
+        """
+        properties = self.properties
+        if self.sends is not None:
+            properties = tuple(item for item in properties if isinstance(item, str) and not split_file_reference(item))
+        if self.properties and not properties:
+            return None
+        options = replace(self, search="random", sends=None, properties=properties)
+        return options.widen_for_sampling(options._build_problem(problem.replicas, problem.interface))
 
     def narrow_for_exhaustion(self, problem: ReplicaProblem) -> ReplicaProblem:
         """Return the problem for the exhaustive part of `--sends auto`: with the plain operations, if all are many."""
@@ -148,6 +176,13 @@ def run_replica_check(options: ReplicaOptions, progress: ProgressLine | None = N
             outcome = check_random_runs(options.widen_for_sampling(problem), limits, sampling, show)
         else:
             outcome = check_all_runs(problem, limits, show)
+            if (
+                options.strict
+                and outcome.result.verdict == Verdict.HOLDS
+                and (wide := options.widen_beyond_bound(problem))
+            ):
+                sampling = SamplingOptions(options.seed, options.runs or SAMPLED_RUNS)
+                outcome = add_random_runs(outcome, wide, limits, sampling, show)
     if outcome.trace is not None:
         remember_checked(outcome.trace.model, outcome.trace.title)  # so that `trace export` may run its test
     return replace(outcome, verbose=options.verbose)

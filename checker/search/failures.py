@@ -57,6 +57,8 @@ class FailingRun:
     """The state in which the run begins."""
     answer_limit: float | None
     """That of the search, in seconds. The report may be made outside its `limit_model_calls`."""
+    is_brief: bool = False
+    """Whether the text only says where the run fails."""
 
     @cached_property
     def trace(self) -> Trace:
@@ -82,12 +84,16 @@ class FailingRun:
 
     def __getstate__(self) -> dict[str, Any]:
         """Return the finished report. An error may be sent to another process, and the model cannot go with it."""
-        return {"bare_trace": self.bare_trace, "exit_code": self.exit_code, "trace": self.trace, "prints": self.prints}
+        return {name: getattr(self, name) for name in ("bare_trace", "exit_code", "is_brief", "trace", "prints")}
 
     def lines(self) -> list[Text]:
         """Return the exception with its frames, where the run fails, its diagram and its steps."""
+        from precede.checker.core.trace.values import printable
+        from precede.checker.render.report import fit_lines
         from precede.checker.render.run_report import counterexample_lines
 
+        if self.is_brief and (violation := self.bare_trace.violation):
+            return fit_lines([f"beyond the bound, {printable(violation.explanation)}; --verbose shows the run"])
         # There is no verdict from which an empty line sets the run apart.
         return [*counterexample_lines(self.trace)[1:], *self.prints]
 

@@ -81,6 +81,10 @@ class ImpureModel(ModelError):
     """A model's results depend on more than its arguments: on hidden state, chance, or the order of a set."""
 
 
+class ModelTooLarge(ModelError):
+    """A model's result exceeds a limit of precede. Beyond the bound, that is no fault of the model."""
+
+
 class CallDoesNotReturn(ModelError):
     """Ctrl-C or the time limit broke off a call of a model that cannot be left out. No engine should repeat it."""
 

@@ -16,9 +16,6 @@ before_first_file: list[Callable[[Path], None]] = []
 notice_handlers: list[Callable[[str], None]] = []
 """Functions that show a notice to the user. Only the command line adds one, so the library stays silent."""
 
-beyond_failure_handlers: list[Callable[[str], None]] = []
-"""Functions that get the report of a failing run if `precede.check` still returns "holds". The last one is used."""
-
 java_installers: list[Callable[[str], bool]] = []
 """Functions that are told why no Java suits, and return whether they have installed one. The last one is used."""
 

@@ -68,6 +68,7 @@ OBSERVED = {
         limits.seconds == 77,
         limits.memory_bytes == 7 * 2**30,
     ),
+    "precede.checker.api.beyond_bound:sample_beyond": lambda problem, on_text, processes, seed, runs: (seed, runs),
     "precede.checker.search.dispatch:may_rely_on_source": lambda problem: problem.search.auto_symmetry,
     "precede.checker.output.stepper:Stepper.__init__": lambda self, calls, *rest: (calls.loaded.readings, rest),
     "precede.checker.search.directed.minimization:shrink_trace": lambda *_, **named: named["explore_seconds"],
@@ -101,7 +102,7 @@ BENCHMARKS = (
 DEBUGGER = ("precede.checker.core.trace.debugging:debug_step",)
 NO_DIAGRAM = {"--ascii": "this mode prints no diagram"}
 NO_SYMMETRY = {"--no-symmetry": "it asks for what this search does anyway"}
-NO_SAMPLES = {"--strict": "nothing is sampled after a violation; a mode of its own tries it"}
+NO_SAMPLES = dict.fromkeys(("--strict", "--seed", "--runs"), "nothing is sampled after a violation; see another mode")
 NO_THOUSANDS = {"--thousands": "no position of this log has grouped digits"}
 NO_SPARK = dict.fromkeys(("--master", "--memory"), "a mode of its own tries it")
 NOT_REACHED = {"--json": "the test stops before there is a result"}
@@ -145,7 +146,7 @@ QUICK_MODES = [
 ]
 SLOW_MODES = [
     Mode(f"check {NULL}", unseen=NO_SAMPLES),
-    Mode("check bss --sends 2", only=("--strict",)),
+    Mode("check bss --sends 2", only=tuple(NO_SAMPLES)),
     Mode("check sa --sends 2 --crash 1", only=("--set", "--restart", "--partial-sends")),
     Mode("check rst --sends 2 --reading RST-1a", only=("--reading",), values={"--reading": "RST-1b"}),
     Mode(f"check {NULL} --engine states", unseen=NO_SYMMETRY | NO_SAMPLES),
@@ -157,8 +158,10 @@ SLOW_MODES = [
     Mode("check rst --sends 2 --sizes"),
     Mode("check rst --sends 1 --silence 1", {"--sends": "2", "--silence": "2"}, NO_DIAGRAM),
     Mode("check null --sends auto --property CausalOrder", unseen=NO_SAMPLES),
-    Mode(f"check --program {shlex.quote(PROGRAM)} --sends 2", {"--program": f"{PROGRAM} again"}, NO_SYMMETRY),
-    Mode("check --replica register.py:Register --sends 2", {"--replica": "register.py:Nothing"}),
+    Mode(
+        f"check --program {shlex.quote(PROGRAM)} --sends 2", {"--program": f"{PROGRAM} again"}, NO_SYMMETRY | NO_SAMPLES
+    ),
+    Mode("check --replica register.py:Register --sends 2", {"--replica": "register.py:Nothing"}, NO_SAMPLES),
     Mode("check --replica register.py:Register --sends 2 --search random --walks 20", {"--replica": "x.py:Y"}),
     Mode(f"explore {NULL} --out tables", unseen=NO_SPARK),
     Mode(f"explore {NULL} --out tables --master local-cluster[1,1,1024]", stops_at=SPARK, only=tuple(NO_SPARK)),

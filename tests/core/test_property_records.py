@@ -120,7 +120,7 @@ def test_a_new_property_holds_only_if_something_could_have_violated_it(tmp_path)
         # It delivers, but is never quiescent afterwards.
         "check mine.py:Restless --property SameSets --sends 1": {"SameSets": "incomplete"},
     }
-    outcomes = run_with_new_records(tmp_path, *(f"{c} --json {number}.json" for number, c in enumerate(commands)))
+    outcomes = run_with_new_records(tmp_path, *(f"{c} --no-strict --json {n}.json" for n, c in enumerate(commands)))
     assert [code for code, _ in outcomes] == [0, 3, 3]
     for number, verdicts in enumerate(commands.values()):
         properties = json.loads((tmp_path / f"{number}.json").read_text())["properties"]

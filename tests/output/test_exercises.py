@@ -14,8 +14,10 @@ import pytest
 from precede.checker.output.course.exercises import read_exercises
 from precede.models import Message
 from tests.common.support.model_mutants import mutants, mutate_node, with_bounded_loops
-from tests.common.support.playground import press_button
+from tests.common.support.playground import buttons, press_button
 
+pytestmark = pytest.mark.samples
+ANSWERS = Path(__file__).parents[1] / "cases/rounds"
 EXERCISES = {exercise.name: exercise for exercise in read_exercises()}
 FIFO_COUNT = "        state.delivered[packet.sender] += 1\n"
 FIFO_CLAIMS = '    claims = ("FifoOrder", "Delivery")\n'
@@ -208,7 +210,7 @@ def test_a_mutant_of_the_solution_is_solved_exactly_if_it_is_right(name, without
     solved, right = [], []
     changes = list(mutants(edit(name, SOLUTIONS[name]), mutate))
     for change, mutant in changes:
-        source = with_bounded_loops(mutant, 13)  # a sampled run has up to 12 sends
+        source = with_bounded_loops(mutant, 129)  # a sampled round has up to 128 sends
         solved += [change] * (submit(name, source).verdict == "Solved")
         right += [change] * is_right_in_random_runs(name, source)
     print(f"{name}: {len(changes)} mutants, of which these are right: {right}")
@@ -290,7 +292,34 @@ def test_an_endless_loop_over_the_buffer_is_stopped_and_gets_its_page():
 def test_an_answer_that_fails_only_beyond_the_bounds_is_not_solved(without_reports):
     saturating = "        state.delivered[packet.sender] = min(6, state.delivered[packet.sender] + 1)\n"
     answer = submit("fifo", edit("fifo", SOLUTIONS["fifo"]).replace(FIFO_COUNT, saturating))
-    assert answer.verdict == "Violated" and "--search directed" in answer.outputs[0].command
+    assert answer.verdict == "Violated" and answer.outputs[0].result["beyond"]["failure"]
+
+
+@pytest.mark.slow
+def test_an_answer_that_is_right_only_for_few_processes_is_not_solved(without_reports):
+    assert submit("history", (ANSWERS / "e2_lasttwo.py").read_text("utf-8")).verdict == "Violated"
+    declared = edit("fifo", SOLUTIONS["fifo"] | {FIFO_CLAIMS: f"{FIFO_CLAIMS}    processes = 3\n"})
+    assert submit("fifo", declared).verdict == "Not solved"
+
+
+@pytest.mark.slow
+def test_a_proof_does_not_solve_what_check_refuses(without_reports):
+    answer = submit("holdback", (ANSWERS / "e4_none.py").read_text("utf-8"), button="prove")
+    assert (answer.verdict, list_verdicts(answer)["network.py:takes_every_packet"]) == ("Violated", "violated")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("file", ["three.py", "wrap8.py"])
+def test_check_takes_the_samples(file, without_reports):
+    assert press_button("check", {file: (ANSWERS / file).read_text("utf-8")}).verdict == "Violated"
+
+
+@pytest.mark.slow
+def test_check_finds_an_example_with_more_than_two_sends(monkeypatch):
+    monkeypatch.setattr(buttons, "DEEPENING_SECONDS", 0.0001)
+    files = {"clocks.py": (ANSWERS / "possible.py").read_text("utf-8")}
+    answer = press_button("check", files, "--possible clocks.py:third")
+    assert answer.kind == "good" and answer.outputs[0].result["possible"]["clocks.py:third"]["trace_length"] == 3
 
 
 @pytest.mark.slow

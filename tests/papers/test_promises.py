@@ -62,6 +62,7 @@ def test_a_promise_outside_its_assumptions_is_checked_only_if_it_is_named(model,
 
 
 @pytest.mark.slow
+@pytest.mark.samples
 def test_no_run_is_sampled_with_more_processes_than_the_threshold_allows():
     result = precede.check(f"{VARIANTS}:Highest", property="paper", set="K=2", sends=2, strict=True)
     assert result.holds and result.json["beyond"]["failure"] is None

@@ -1,7 +1,6 @@
-"""Tests of the runs that a check samples beyond its default bound, and of what it says while it goes on."""
+"""Tests of deep bugs that a check finds beyond its default bound, and of what it says while it goes on."""
 
-import json
-import shlex
+import re
 import signal
 import sys
 from io import StringIO
@@ -14,11 +13,12 @@ from precede.checker import cli
 from precede.checker.api.check_options import CheckOptions
 from precede.checker.api.model_check import run_check
 from precede.checker.benchmarks.suite import USER_FILES
-from precede.checker.search import beyond, early_sampling
+from precede.checker.search import early_sampling
 from precede.checker.support.progress import ProgressLine
 from precede.models import Model, Packet, Step
 
 CASES = Path(__file__).parents[1] / "cases" / "beyond"
+CHAINS = CASES.with_name("chains")
 DEEP_BUGS = ("FivePasses", "Ring", "Rebase", "SeenCache", "TextOrder", "Budget", "ChannelWrap")
 pytestmark = pytest.mark.slow
 
@@ -44,11 +44,6 @@ class Clocks(Model):
         return Step(state, delivered=[packet.message])
 
 
-class ForThree(Clocks):
-    def start(self, me, processes):
-        return [0, 0, 0]
-
-
 class ToThree(Clocks):
     direct = False
 
@@ -60,25 +55,6 @@ class ToThree(Clocks):
         return Step(state, [packet for packet in step.packets if packet.to <= 3])
 
 
-class ShortStamp(Clocks):
-    def stamp(self, state):
-        return tuple(state[:3])
-
-
-class DeclaresThree(ShortStamp):
-    processes = 3
-
-
-class Overflows(Clocks):
-    def stamp(self, state):
-        return tuple(range(6)[count] for count in state)
-
-
-@pytest.fixture(autouse=True)
-def without_warnings(monkeypatch):
-    monkeypatch.setattr("precede.checker.api.beyond_bound.beyond_failure_handlers", [])
-
-
 @pytest.fixture
 def in_folder(tmp_path, monkeypatch):
     for name, path in (USER_FILES | {path.name: path for path in CASES.glob("*.py")}).items():
@@ -86,76 +62,52 @@ def in_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def list_samples(result):
-    return [(sample["processes"], sample["sends"], sample["runs"]) for sample in result.beyond["samples"]]
-
-
+@pytest.mark.samples
 @pytest.mark.parametrize(
     "model", [*(f"deep_bugs.py:{name}" for name in DEEP_BUGS), "e4_wrong_two_sorted.py", "gate_plain_a.py"]
 )
-def test_a_wrong_model_that_holds_gets_a_failing_run_and_the_command_for_it(model, in_folder):
-    result = check(model, workers=1)
+def test_a_wrong_model_that_holds_within_the_bound_is_violated(model, in_folder):
+    result = check(model, sends=2, workers=1)
     failure = result.beyond["failure"]
-    assert (result.verdict, result.exit_code, len(result.trace.steps)) == ("holds", 0, failure["trace_length"])
+    assert (result.verdict, len(result.trace.steps)) == ("violated", failure["trace_length"])
     assert failure["sends"] > 4 or failure["processes"] > 3
-    assert result.index("holds for all") < result.index("BOUND FAILS") < result.index("strict=True")
-    assert cli.run([*shlex.split(failure["command"])[1:], "--json", "again.json"]) in (11, 12)
-    again = json.loads(Path("again.json").read_text())["properties"][failure["property"]]
-    assert again["explanation"] == failure["explanation"]
 
 
+@pytest.mark.samples
 @pytest.mark.parametrize("model", ["deep_bugs.py:Vector", "gate_plain.py"])
 def test_a_right_model_gets_one_line(model, in_folder):
-    result = check(model, workers=1)
-    assert (list_samples(result), result.beyond["failure"]) == (
-        [(3, 12, 50), (4, 3, 24), (5, 4, 120), (5, 8, 150)],
-        None,
+    result = check(model, sends=2, workers=1)
+    assert result.holds and result.lines()[-1] == "also sampled longer runs with up to 12 processes: none fails"
+
+
+@pytest.mark.samples
+def test_a_model_that_is_wrong_with_more_processes_is_told_how_to_declare_its_size():
+    result = check(ToThree, sends=2, workers=1)
+    assert result.startswith("violated: Delivery") and "write `processes = 3` in the class" in result
+
+
+@pytest.mark.samples
+def test_a_bug_with_more_sends_gets_no_advice_that_hides_it():
+    result = check(f"{CHAINS}/deep.py:ThreeBits", sends=2, workers=1)
+    assert result.beyond["failure"]["sends"] == 9 and "no run with 3 processes and up to 2 sends fails" in result
+    assert "sends = " not in result and "sends=" not in result
+
+
+@pytest.mark.samples
+def test_the_step_to_list_is_the_one_that_drops_the_message(capsys):
+    assert cli.run(["check", f"{CHAINS}/deep.py:Ring", "--sends", "2", "--workers", "1"]) == 11
+    out = capsys.readouterr().out
+    assert re.search(r"in step (\d+), process \d dropped it.*--step \1", out, re.DOTALL)
+
+
+def test_an_idle_poll_does_not_keep_a_run_from_ending(monkeypatch):
+    monkeypatch.chdir(CHAINS)
+    idle, polling = (
+        check(f"ends2.py:{name}", sends=2, property="ends2.py:clocks_agree") for name in ("IdlePoll", "Polling")
     )
-    assert result.lines()[-1] == (
-        "also tried every chain of up to 4 hops, and 200 random runs with up to 12 sends or 5 processes: none fails"
-    )
-
-
-def test_the_command_keeps_the_properties_channels_and_faults(in_folder):
-    Path("own.py").write_text("def small(state):\n    return max(state.values()) < 6\n")
-    result = check("clocks.py:Clocks", processes=2, property="own.py:small", channel="fifo", lose=1, workers=1)
-    command = result.beyond["failure"]["command"]
-    assert "--channel fifo --lose 1 --property own.py:small --search directed --processes 2" in command
-    assert "Why own.py:small is false" in result and cli.run(shlex.split(command)[1:]) == 12
-
-
-def test_the_verdict_is_printed_before_anything_is_sampled(in_folder, monkeypatch, capsys):
-    printed = []
-    monkeypatch.setattr(beyond, "_take_runs", lambda *_: printed.append(capsys.readouterr().out))
-    assert cli.run(["check", "clocks.py:Clocks"]) == 0 and "holds for all runs" in printed[0]
-
-
-def test_no_fixed_number_is_exceeded():
-    assert check(ShortStamp).beyond["failure"]["processes"] == 4
-    assert list_samples(check(ShortStamp, processes=3)) == list_samples(check(DeclaresThree)) == [(3, 12, 50)]
-    assert list_samples(check(Overflows, sends_per_process=1)) == [(4, 3, 24), (5, 4, 120), (5, 5, 150)]
-    assert check(Overflows, sends=4).beyond is None and check("bss").beyond is None
-
-
-@pytest.mark.parametrize(("model", "reason"), [(ForThree, "IndexError"), (ToThree, "Delivery is violated")])
-def test_a_model_for_three_processes_is_told_how_to_say_so(model, reason):
-    result = check(model, workers=1)
-    assert result.holds and result.beyond["failure"]["processes"] == 4
-    assert reason in result and "write `processes = 3` in the class" in result
-
-
-def test_an_exception_with_more_sends_is_a_failing_run():
-    result = check(Overflows)
-    assert result.holds and "it ends in an error" in result and "IndexError" in result._repr_html_()
-    with pytest.raises(Exception, match="raised IndexError"):
-        eval(result.beyond["failure"]["command"].replace("...", "Overflows"))
-
-
-def test_the_time_limit_ends_the_samples_and_leaves_the_verdict():
-    outcome = run_check(CheckOptions(model=Overflows, time_limit=1000))
-    object.__setattr__(outcome.result, "seconds", 1000)
-    (sample,) = outcome.as_json()["beyond"]["samples"]
-    assert (outcome.exit_code, sample["runs"]) == (0, 0) and "time limit" in sample["stopped"]
+    assert idle.exit_code == 12 and "at the end of this run" in idle
+    assert polling.holds and "the runs that never end" in polling
+    assert check("ends2.py:IdlePoll", sends=2, property="Delivery").exit_code == 13
 
 
 def test_a_change_of_a_long_buffer_is_cut_where_it_differs(monkeypatch):

@@ -142,27 +142,30 @@ def test_a_violation_is_explained_and_replays(search):
     assert "It read these fields: buffer process 1 [" in " ".join(str(result).split())
 
 
+@pytest.mark.samples
 def test_it_is_sampled_beyond_the_bound():
-    assert check(f"{CASES}/right.py:Held", sends=2, property=drained, strict=True).holds
-    assert check(f"{CASES}/slips.py:Capped", sends=2, property=drained, strict=True).beyond["failure"]["sends"] == 9
+    assert check(f"{CASES}/right.py:Held", processes=2, property=drained).holds
+    assert check(f"{CASES}/slips.py:Capped", processes=2, property=drained).beyond["failure"]["sends"] == 9
 
 
-@pytest.mark.parametrize("options", [{"sends": 1, "strict": True}, {"sends": 4, "search": "directed"}], ids=str)
+@pytest.mark.samples
+@pytest.mark.parametrize("options", [{}, {"sends": 8, "search": "directed"}], ids=["plain", "directed"])
 def test_a_property_that_names_process_3_survives_shrinking(options):
-    result = check(Counts, property=lambda final_states: final_states[2] < 2, **options)
-    assert (result.exit_code, result.trace.bounds.processes, len(result.trace.steps)) == (12, 3, 6)
+    result = check(Counts, property=lambda final_states: final_states[2] < 5, **options)
+    assert (result.exit_code, result.trace.bounds.processes, len(result.trace.steps)) == (12, 3, 15)
 
 
+@pytest.mark.samples
 def test_a_deep_bug_is_not_shrunk_to_a_mere_lack_of_processes():
     class Forgets(Counts):
         def send(self, state, message):
-            return super().send(state - (message.number == 3), message)
+            return super().send(state - (message.number == 5), message)
 
     def all_three_agree(final_states):
         return final_states.count(final_states[0]) == 3
 
-    failure = check(Forgets, processes=3, sends=2, property=all_three_agree, strict=True).beyond["failure"]
-    assert (failure["processes"], failure["sends"]) == (3, 3)
+    failure = check(Forgets, processes=3, property=all_three_agree).beyond["failure"]
+    assert (failure["processes"], failure["sends"]) == (3, 5)
 
 
 def test_it_may_read_the_deliveries_and_the_pasts():

@@ -162,6 +162,7 @@ def test_a_program_can_be_asked():
     assert (result.exit_code, list_answers(result)) == (0, [("possible", 4)])
 
 
+@pytest.mark.samples
 def test_the_samples_beyond_the_bound_still_follow():
     assert (
         cli.run(["check", "bss", "--sends", "2", "--strict", "--possible", "asks.py:extra", "--json", "o.json"]) == 12

@@ -74,8 +74,11 @@ def declared_option(options_type: type, name: str, **changes: Any) -> Callable[[
     field = find_field(options_type, name)
     declaration = declaration_of(field)
     settings: dict[str, Any] = {"help": declaration.help, "metavar": declaration.metavar}
+    flag = changes.pop("flag", flag_of(options_type, name))
     if field.default is False:
         settings["is_flag"] = True
+    elif field.default is True:
+        flag, settings["default"] = f"{flag}/--no-{flag.removeprefix('--')}", True
     elif field.default == ():
         settings["multiple"] = True
     elif field.default is MISSING:
@@ -90,7 +93,7 @@ def declared_option(options_type: type, name: str, **changes: Any) -> Callable[[
         settings["callback"] = partial(_require_in_range, keyword_of(field), declaration.rule)
     if name in COMPLETIONS:
         settings["shell_complete"] = COMPLETIONS[name]
-    flags = [*SHORT_FLAGS.get(name, ()), changes.pop("flag", flag_of(options_type, name))]
+    flags = [*SHORT_FLAGS.get(name, ()), flag]
     return option_in(declaration.section, *flags, name, **settings | changes)
 
 

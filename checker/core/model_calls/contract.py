@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from precede.checker.support.errors import ModelError
+from precede.checker.support.errors import ModelError, ModelTooLarge
 from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, Step
 from ..bounds import Bounds
 from ..identity import deduplicate, freeze
@@ -61,9 +61,8 @@ class ContractChecker:
         if not isinstance(result, tuple):
             raise self._error(f"{method} returns {_describe(result)}: return a Step, several of them, or None")
         if len(result) > MAX_ALTERNATIVES:
-            raise self._error(
-                f"{method} gives more than {MAX_ALTERNATIVES} alternatives: yield each distinct result once"
-            )
+            what = f"gives more than {MAX_ALTERNATIVES} alternatives: yield each distinct result once"
+            raise ModelTooLarge(f"{self._name}.{method} {what}")
         for step in result:
             if not isinstance(step, Step):
                 raise self._error(

@@ -17,7 +17,7 @@ from itertools import islice
 from typing import Any
 from weakref import WeakSet, finalize
 
-from precede.checker.support.errors import ImpureModel, ModelError
+from precede.checker.support.errors import ImpureModel, ModelError, ModelTooLarge
 from precede.checker.support.job_caches import Jobs, around_all_jobs
 from precede.models import Joint, Model, Step
 from ..external import ExternalProgram
@@ -27,7 +27,7 @@ from .full_checks import checks_every_call
 from .hidden_state import find_variables
 from .object_identity import ObjectIdentity
 from .portability import IdentityTest, find_identity_tests
-from .values import CannotCopy, copy_value, find_defect, is_plain
+from .values import TOO_DEEP, CannotCopy, copy_value, find_defect, is_plain
 
 MAX_ALTERNATIVES = 200
 """The most steps that one call may return. One more is read, so that an endless generator is noticed."""
@@ -157,7 +157,8 @@ class PureModel:
             copy = copy_value(value, self._is_variable)
         except CannotCopy as error:
             defect = str(error) or find_defect(value, name) or f"{name} cannot be copied"
-            raise ModelError(f"{type(self.model).__name__}.{method} returns a {name} in which {defect}") from None
+            kind = ModelTooLarge if defect.endswith(TOO_DEEP) else ModelError
+            raise kind(f"{type(self.model).__name__}.{method} returns a {name} in which {defect}") from None
         if copy is not value:
             self.is_mutable = True
         return copy

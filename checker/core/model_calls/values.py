@@ -31,6 +31,7 @@ PLAIN_QUEUES = {
 """For each queue of the standard library, the remedy: the same order without a lock."""
 MAX_DEPTH = 50
 """The deepest nesting of values that a trace can store."""
+TOO_DEEP = f"has values nested deeper than {MAX_DEPTH} levels: keep them flat"
 
 SCALAR_TYPES = frozenset({int, str, bool, float, complex, bytes, NoneType, range, type})
 _all_scalars = SCALAR_TYPES.issuperset
@@ -153,7 +154,7 @@ def find_defect(value: Any, path: str = "state", _outer: tuple[tuple[str, Any], 
             return f"{path} is {first} again, which makes a cycle: keep a number or a key instead of the reference"
     if len(_outer) >= MAX_DEPTH:
         field_path, _ = _outer[1]  # the field of the state, whose path is still short
-        return f"{field_path} has values nested deeper than {MAX_DEPTH} levels: keep them flat"
+        return f"{field_path} {TOO_DEEP}"
     is_builtin = type(value) in (tuple, frozenset)
     if not is_builtin and is_opaque(shape_of(type(value)).split(value)) and not _hashes_by_content(value):
         is_view = isinstance(value, Iterator) or type(value).__name__.startswith("dict_")

@@ -14,7 +14,7 @@ from copy import copy
 from itertools import groupby
 from typing import Self, TypeVar
 
-from precede.checker.support.errors import ConfigurationError, ImpureModel, ModelError, PrecedeError
+from precede.checker.support.errors import ConfigurationError, ImpureModel, ModelTooLarge, PrecedeError
 from precede.models import Joint, Message, Packet, Signal, State, Step
 from ..bounds import Bounds
 from ..causal_past import MessageId, Past
@@ -48,7 +48,7 @@ def combine_receipts(
     while stack:
         number, product, outcome, packets = stack.pop()
         if product > MAX_COMBINATIONS:
-            raise ModelError(f"more than {MAX_COMBINATIONS} alternatives in one rendezvous")
+            raise ModelTooLarge(f"more than {MAX_COMBINATIONS} alternatives in one rendezvous")
         if packets:
             ways = receive(outcome, packets[0])
             stack += [(number + product * r, product * len(ways), way, packets[1:]) for r, way in enumerate(ways)]

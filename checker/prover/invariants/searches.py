@@ -2,9 +2,9 @@
 
 They need no translation into formulas, so a model that the prover refuses gets them too.
 
-A few short random runs precede the proof. A property that is not proved is then searched in the runs of a plain
-`precede check`, and in those of 4 processes and 3 sends. All these have no crashes, and are left out if the user gives
-a bound. Guided random runs and long runs follow. Each search ends by counts or by processor time.
+A few short random runs precede the proof, and so do the samples of `precede check`. A property that is not proved is
+then searched in the bound of a plain check, and in that of 4 processes and 3 sends. These have no crashes, and are left
+out if the user gives a bound. Guided random runs and long runs follow. Each search ends by counts or by processor time.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from copy import copy
 from dataclasses import replace
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.limits import LimitMonitor, Limits
+from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty, property_name
@@ -158,6 +158,22 @@ class Searches:
             self._record_long_violations(runs)
             outcome.falsely_proved = [name for name in proved if name in runs.violations]
 
+    def take_samples(self) -> None:
+        """Take the runs that `precede check` samples beyond its bound. A violation in one saves the attempt at a proof.
+
+        An error is left to the later stages: the model may be made for certain sizes.
+        """
+        from precede.checker.search.beyond import sample_beyond
+
+        outcome, limits = self.outcome, Limits(seconds=self.seconds_left())
+        problem = replace(outcome.question, properties=(*outcome.question.properties, *self.also_sought), limits=limits)
+        samples = sample_beyond(problem, self.on_text)
+        if (trace := samples.violation) and trace.violation:
+            outcome.violated, outcome.trace = [trace.violation.property], replace(trace, source="precede prove")
+            outcome.violation_code = violation_exit_code(trace.violation.property)
+        else:
+            raise_if_interrupted(samples.stopped)
+
     def run_short(self) -> None:
         """Look for a violation in a few cheap runs beyond the bound, which may save the attempt at a proof."""
         outcome, properties = self.outcome, self._list_simulated()
@@ -278,23 +294,6 @@ class Searches:
             self._search_all_runs(default, properties)
             max_states = None if self.loaded.model.direct else INITIAL_STATE_LIMIT
             self._search_all_runs(replace(default, processes=WIDE_PROCESSES, sends=WIDE_SENDS), properties, max_states)
-            self._sample_beyond(default, properties)
-
-    def _sample_beyond(self, default: Bounds, properties: Properties) -> None:
-        """Take the chains and random runs with which a plain `precede check` looks beyond its bound."""
-        from precede.checker.search.beyond import list_larger_bounds, sample_beyond
-
-        if self._is_finished or self.short_runs.violations:  # they only keep `prove` from passing what `check` fails
-            return
-        outcome = self.outcome
-        problem = replace(with_bounds(outcome.question, default), properties=(*properties, *self.also_sought))
-        with LimitMonitor(Limits(seconds=self.seconds_left()), None) as watch:
-            samples = sample_beyond(problem, list_larger_bounds(problem, False), 0, watch, self.on_text)
-        raise_if_interrupted(watch.reason)
-        for trace in (sample.failure for sample in samples if not sample.error):  # the guided runs report an error
-            if trace and trace.violation:
-                outcome.violated, outcome.trace = [trace.violation.property], replace(trace, source="precede prove")
-                outcome.violation_code = violation_exit_code(trace.violation.property)
 
     def _search_all_runs(self, bounds: Bounds, properties: Properties, max_states: int | None = None) -> None:
         """Model-check a larger bound, as far as a brief search gets."""

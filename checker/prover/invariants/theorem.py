@@ -78,6 +78,7 @@ def prove_model(
     tests_refused: bool = False,
     tests_open: bool = True,
     has_default_bound: bool = False,
+    takes_samples: bool = False,
     also_sought: Sequence[str | UserProperty] = (),
     records_long_run: bool = True,
 ) -> Outcome:
@@ -94,6 +95,7 @@ def prove_model(
     - `tests_refused` searches for a counterexample even if the model cannot be translated.
     - `tests_open` searches for one if a property stays open, and for a blocked sender if one is proved.
     - `has_default_bound` lets that search cover all that a plain `precede check` does.
+    - With `takes_samples`, the runs that `precede check` samples beyond its bound come before the proof.
     - `also_sought` are properties that are only searched, and get a verdict if they are violated.
     - Without `records_long_run`, a violation in a long run gets no trace.
 
@@ -113,7 +115,7 @@ def prove_model(
         with time_limit, closing(searches.background):
             try:
                 with ignoring_bookkeeping() as attempt.bookkeeping:
-                    attempt.run(may_lower_sends, tests_open)
+                    attempt.run(may_lower_sends, tests_open, takes_samples)
             except Unsupported as error:
                 outcome.outside = error
             if outcome.outside and not outcome.outside.is_in_property:
@@ -156,7 +158,7 @@ class _ProofAttempt:
         self.is_lemma_refuted: bool | None = None
         """Whether model checking has found a violation of CausalOrder as a lemma; None until it has been asked."""
 
-    def run(self, may_lower_sends: bool = False, tests_open: bool = True) -> None:
+    def run(self, may_lower_sends: bool = False, tests_open: bool = True, takes_samples: bool = False) -> None:
         """Model-check the small bound, keep the best outcome of the strategies, then search larger runs."""
         outcome = self.outcome
         # Creating a strategy translates the model, so they are made on demand. `lookahead` peeks without using one up.
@@ -181,6 +183,10 @@ class _ProofAttempt:
         refuted = self.searches.short_runs.violations
         if CAUSAL_ORDER.name in refuted or refuted.keys() >= set(outcome.names):  # then nothing is left to prove
             outcome.reasons = dict.fromkeys(refuted, REFUTED_EARLY)
+            return
+        if takes_samples and not refuted:
+            self.searches.take_samples()
+        if outcome.violated:
             return
         if unprovable:
             raise unprovable

@@ -1,4 +1,4 @@
-"""The three ways to check replicas: all runs up to a bound, random runs, and `--sends auto`, which does both.
+"""The ways to check replicas: all runs up to a bound and then a few random ones, only random runs, or `--sends auto`.
 
 The `check_*` functions run `grow_bounds` and `Sampler`, and word the result. A violation is *unconfirmed* if it does
 not recur in a new process. A `Growth` has the stages that were `finished`, the `largest` of these, the stage with a
@@ -11,6 +11,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
+from precede.checker.core.bounds import Bounds, ReplicaBounds
 from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.problem import AUTO_SECONDS
 from precede.checker.search.deepening import AUTO_MEMORY_SHARE
@@ -28,6 +29,7 @@ from .verdicts import judge_properties, list_notes, note_refusals
 EXHAUSTIVE_SHARE = 0.25
 """The share of the time that `--sends auto` keeps for exhaustive search. One more operation takes tens of times as
 long, so a larger share would seldom complete a larger bound."""
+UNCONFIRMED = Stopped("a violation in a random run could not be confirmed")
 
 
 def check_all_runs(problem: ReplicaProblem, limits: Limits, show: Show) -> ReplicaOutcome:
@@ -43,6 +45,29 @@ def check_random_runs(problem: ReplicaProblem, limits: Limits, options: Sampling
     sampler = Sampler(problem, options)
     monitor = _sample(sampler, limits, show)
     return _report_sample(sampler, options, monitor)
+
+
+def add_random_runs(
+    outcome: ReplicaOutcome, sampled: ReplicaProblem, limits: Limits, options: SamplingOptions, show: Show
+) -> ReplicaOutcome:
+    """Let random runs decide an exhaustive search that holds. Raises ProgramError or PropertyError.
+
+    The verdict is "incomplete" if a limit ends them, or if a violation in one cannot be confirmed.
+    """
+    result, sampler = outcome.result, Sampler(sampled, options)
+    monitor = _sample(sampler, replace(limits, states=None, spent=result.seconds), show)
+    if sampler.counterexamples:
+        found = _report_sample(sampler, options, monitor)
+        note = f"no run of {result.bounds.describe()} fails"
+        return _with_result(found, stopped=None, notes=(note, *found.result.notes))
+    outcome = _with_result(
+        outcome, notes=tuple(dict.fromkeys((*result.notes, *_describe_sample(sampler, result.bounds))))
+    )
+    if sampler.is_in_doubt:
+        return _with_result(outcome, complete=False, stopped=UNCONFIRMED, completed=result)
+    if sampler.runs < (options.runs or 0):
+        return _with_result(outcome, complete=False, stopped=monitor.reason, completed=result)
+    return outcome
 
 
 def check_within_limits(
@@ -73,7 +98,7 @@ def check_within_limits(
     if is_interrupt(second.reason) and (growth.stopped or growth.violation):
         return _with_result(_report_growth(exhaustive, growth), auto_stopped=second.reason, seconds=seconds)
     outcome = _report_both(growth, sampler, may_hang)
-    notes = (*outcome.result.notes, *_describe_sample(sampler, exhaustive))
+    notes = (*outcome.result.notes, *_describe_sample(sampler, exhaustive.bounds))
     return _with_result(outcome, auto_stopped=_explain_end(growth), seconds=seconds, notes=tuple(dict.fromkeys(notes)))
 
 
@@ -84,18 +109,19 @@ def _report_both(growth: Growth, sampler: Sampler, may_hang: bool) -> ReplicaOut
     if outcome.result.verdict != Verdict.HOLDS:
         return outcome
     if sampler.confirmer.unconfirmed:
-        return build_outcome(replace(stage, stopped=Stopped("a violation in a random run could not be confirmed")))
+        return build_outcome(replace(stage, stopped=UNCONFIRMED))
     if may_hang:
         hanging = "a random run had not ended at the time limit; a longer limit shows whether the replica hangs"
         return build_outcome(replace(stage, stopped=Stopped(hanging, StopReason.TIME_LIMIT)))
     return outcome
 
 
-def _describe_sample(sampler: Sampler, exhaustive: ReplicaProblem) -> list[str]:
-    """Return the notes on the random runs that came before the exhaustive search."""
+def _describe_sample(sampler: Sampler, exhaustive: Bounds) -> list[str]:
+    """Return the notes on the random runs beside an exhaustive search of these bounds."""
+    assert isinstance(exhaustive, ReplicaBounds)
     sampled = sampler.problem
     runs = f"{counted(sampler.runs, 'random run')} of up to {sampled.bounds.sends} operations"
-    if sampled.bounds.operations != exhaustive.bounds.operations:
+    if sampled.bounds.operations != exhaustive.operations:
         runs += f" of {len(sampler.counts.operations)} kinds"
     finding = "were tried" if sampler.confirmer.unconfirmed else "showed no violation"
     note = f"{runs} {finding}, which proves nothing about other runs"

@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from math import inf
 from traceback import walk_tb
 
 from precede.checker.core.bounds import Bounds
@@ -25,6 +26,7 @@ def shrink_failure(
     properties: tuple[str | UserProperty, ...],
     should_stop: Callable[[], bool],
     fixed_calls: CachedCalls | None = None,
+    max_steps: float = inf,
 ) -> Failure:
     """Return the same failure with a locally minimal run as its `report`, or else `error` itself.
 
@@ -35,8 +37,9 @@ def shrink_failure(
         return error
     loaded = report.start.calls.loaded
     shrinker = _FailureShrinker(
-        loaded, NO_FAILURE_PROPERTY, should_stop, fixed_calls=fixed_calls, properties=properties, error=error
-    )
+        loaded, NO_FAILURE_PROPERTY, should_stop, fixed_calls=fixed_calls, max_steps=max_steps, properties=properties,
+        error=error,
+    )  # fmt: skip
     try:
         run = shrinker.shrink(shrinker.replay(report.start.bounds, report.bare_trace.schedule))
     except NoViolation:  # the failure depends on chance
@@ -72,6 +75,7 @@ class _FailureShrinker(Shrinker):
             if step := resolver.try_execute(intent):
                 monitor.wrong_after(run, before, step)
         for event in run.list_attempts():
+            self._replayed_steps += 1
             with suppress(ImpossibleStep):
                 run.branch().take(event)
 

@@ -12,7 +12,7 @@ from itertools import combinations, permutations
 from typing import TypeVar
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.result import Event, FaultEvent, JointEvent, SendEvent
+from precede.checker.core.result import Event, FaultEvent, JointEvent, ReceiveEvent, SendEvent
 from .intents import Intent, Script
 
 T = TypeVar("T")
@@ -44,6 +44,32 @@ def remove_messages(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     sends = [intent.send_id for intent in script if isinstance(intent.event, SendEvent)]
     for removed in _chunks(sends):
         yield bounds, tuple(intent for intent in script if intent.send_id not in removed)
+
+
+def keep_causal_past(bounds: Bounds, script: Script) -> Iterator[Candidate]:
+    """Remove the events that cannot have influenced the last one."""
+    senders = {intent.send_id: intent.event.process for intent in script if isinstance(intent.event, SendEvent)}
+    processes = {process for intent in script[-1:] for process in _actors(intent.event)}  # whose earlier events count
+    received: set[int | None] = set()
+    kept = []
+    for intent in reversed(script):
+        if isinstance(intent.event, SendEvent) and intent.send_id in received:
+            processes.add(intent.event.process)
+        if not processes.issuperset(_actors(intent.event)):
+            continue
+        kept.append(intent)
+        if intent.sender == senders.get(intent.send_id):
+            received.add(intent.send_id)
+        elif intent.sender is not None:  # a signal or a relayed packet may stem from any earlier event of its sender
+            processes.add(intent.sender)
+    yield bounds, tuple(reversed(kept))
+
+
+def remove_receipts(bounds: Bounds, script: Script) -> Iterator[Candidate]:
+    """Remove receipts, but no send and not the last event: half of them, then a quarter, and so on down to one."""
+    receipts = [index for index, intent in enumerate(script[:-1]) if isinstance(intent.event, ReceiveEvent)]
+    for removed in (frozenset(receipts), *_chunks(receipts)):
+        yield bounds, tuple(intent for index, intent in enumerate(script) if index not in removed)
 
 
 def remove_events(bounds: Bounds, script: Script) -> Iterator[Candidate]:
@@ -116,6 +142,8 @@ REDUCTIONS: tuple[Reduction, ...] = (
     lower_alternative,
 )
 """The reductions, in the order in which they are tried. Each yields smaller candidates."""
+LONG_RUN_REDUCTIONS = (keep_causal_past, remove_process, remove_messages, remove_receipts, *REDUCTIONS[1:])
+"""Those for runs of many processes or sends. A counter that wraps needs all its sends, but few receipts."""
 
 
 def renumber_processes(bounds: Bounds, script: Script) -> Candidate:

@@ -12,6 +12,7 @@ from typing import Any
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import LoadedModel
+from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import INTEGRITY, list_sought, violation_exit_code
 from precede.checker.core.result import Counterexample, EventCounts, Schedule, SendEvent
@@ -73,7 +74,8 @@ class SearchStatistics:
 class GuidedSearch:
     """One random search. For a given seed, the i-th run is always the same, whatever the limits.
 
-    If `on_step` is given, it sees every step, and so all runs have the reference semantics.
+    If `on_step` is given, it sees every step, and so all runs have the reference semantics. Without `calls`, those of
+    the model are cached.
     """
 
     def __init__(
@@ -81,12 +83,13 @@ class GuidedSearch:
         loaded: LoadedModel,
         bounds: Bounds,
         properties: tuple[str | UserProperty, ...],
-        seed: int = 0,
+        seed: int | str = 0,
         scenario: Scenario | None = None,
         on_step: OnStep | None = None,
+        calls: ModelCalls | None = None,
     ) -> None:
         self.bounds, self._scenario, self._on_step = bounds, scenario, on_step
-        self.calls = CachedCalls(loaded, bounds)
+        self.calls = calls or CachedCalls(loaded, bounds)
         self.seed = seed
         self.statistics = SearchStatistics()
         self.shrunk: dict[str, Schedule] = {}
@@ -183,7 +186,8 @@ class GuidedSearch:
 
     def free_caches(self) -> None:
         """Free the memory that only saves calls of the model."""
-        self.calls.clear()
+        if isinstance(self.calls, CachedCalls):
+            self.calls.clear()
         self._shared_steps.clear()
 
     def _run_once(self, watch: LimitMonitor) -> Walk:
@@ -236,7 +240,7 @@ class GuidedSearch:
     def _count_events(self, walk: Walk) -> None:
         """Add a run's events to the statistics, and the instances of the properties that it has checked."""
         stats, monitor = self.statistics, walk.monitor
-        events = EventCounts(len(walk.senders), walk.deliveries, len(walk.schedule))
+        events = EventCounts(walk.sends, walk.deliveries, len(walk.schedule))
         stats.sends += events.sends
         stats.deliveries += events.deliveries
         stats.steps += events.steps

@@ -12,10 +12,12 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from itertools import islice
+from math import inf
 from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
+from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import SEND_PROGRESS
 from precede.checker.core.result import FaultEvent, Schedule, SendEvent
@@ -25,6 +27,11 @@ from .call_cache import CachedCalls
 from .intents import Script, ViolatingRun, build_script, normalise_script, replay_script
 from .quick_run import QuickRun, allows_quick_runs
 from .reductions import REDUCTIONS, Reduction, renumber_processes
+
+PATIENCE = (16, inf)
+"""Under a limit on steps: how many candidates in a row may fail before the next reduction is tried, in each pass."""
+NORMALISING_SHARE = 0.1
+"""What it costs to recognise a candidate as an earlier one, relative to its replay."""
 
 
 class RunSize(NamedTuple):
@@ -49,13 +56,15 @@ class Shrinker:
     item: str | UserProperty
     should_stop: Callable[[], bool] = lambda: False
     on_text: Callable[[str], None] = lambda text: None
-    fixed_calls: CachedCalls | None = None  # if given, all candidates use these, and so keep their processes
+    fixed_calls: ModelCalls | None = None  # if given, all candidates use these, and so keep their processes
     reductions: tuple[Reduction, ...] = REDUCTIONS
+    max_steps: float = inf  # of all replays together
 
     def __post_init__(self) -> None:
         self.property = property_name(self.item)
         self.tried = 0  # the number of candidates replayed
         self.steps = 0  # the sum of their lengths
+        self._replays, self._replayed_steps = 0, 0.0  # the same, without the candidates that repeat an earlier one
         self._harmless: set[int] = set()  # the hashes of the normalised candidates that have violated nothing
         self._calls_for = cache(partial(CachedCalls, self.loaded))
 
@@ -69,11 +78,9 @@ class Shrinker:
 
     def shrink(self, current: ViolatingRun) -> ViolatingRun:
         """Return the smallest run that the reductions reach, with processes numbered by their first events."""
-        previous_size = None
-        while previous_size != measure_run(current) and not self.should_stop():
-            previous_size = measure_run(current)
-            for reduction in self.reductions:
-                current = self._apply_reduction(current, reduction)
+        # With few steps to spend, one reduction must not use them up before the others have had their easy gains.
+        for patience in (inf,) if self.max_steps == inf else PATIENCE:
+            current = self._apply_reductions(current, patience)
         bounds, script = renumber_processes(current.bounds, current.script)
         renumbered = self._replay_candidate(bounds, script, lasso=current.loop is not None)
         if renumbered is not None and measure_run(renumbered) <= measure_run(current):
@@ -84,12 +91,24 @@ class Shrinker:
         # for SendProgress, the bound must allow the refused send
         return tighten_bounds(current, spare_sends=1 if self.property == SEND_PROGRESS.name else 0)
 
-    def _apply_reduction(self, current: ViolatingRun, reduction: Reduction) -> ViolatingRun:
-        """Apply one reduction repeatedly, as long as it gives a smaller violating run."""
-        candidates, failures = reduction(current.bounds, current.script), 0
-        while not self.should_stop() and (candidate := next(candidates, None)):
+    def _must_stop(self) -> bool:
+        return self._replayed_steps >= self.max_steps or self.should_stop()
+
+    def _apply_reductions(self, current: ViolatingRun, patience: float) -> ViolatingRun:
+        """Apply the reductions in turn, until none gives a smaller run."""
+        previous_size = None
+        while previous_size != measure_run(current) and not self._must_stop():
+            previous_size = measure_run(current)
+            for reduction in self.reductions:
+                current = self._apply_reduction(current, reduction, patience)
+        return current
+
+    def _apply_reduction(self, current: ViolatingRun, reduction: Reduction, patience: float) -> ViolatingRun:
+        """Apply one reduction repeatedly, until it has no candidate left, or `patience` of them in a row fail."""
+        candidates, failures, last_replay = reduction(current.bounds, current.script), 0, self._replays + patience
+        while self._replays < last_replay and not self._must_stop() and (candidate := next(candidates, None)):
             if smaller := self._try_candidate(current, *candidate):
-                current = smaller
+                current, last_replay = smaller, self._replays + patience
                 # Go on at the same position among the new candidates: those before it have just failed.
                 candidates = islice(reduction(current.bounds, current.script), failures, None)
             else:
@@ -106,7 +125,10 @@ class Shrinker:
         self.on_text(f"{self.tried:,} smaller runs tried: {processes} processes, {sends} sends, {steps} steps are left")
         # Removing any one of many similar messages gives the same run.
         if (key := hash((bounds, normalise_script(script)))) in self._harmless:
+            self._replayed_steps += NORMALISING_SHARE * len(script)
             return None
+        self._replays += 1
+        self._replayed_steps += len(script)
         if (run := self._replay_candidate(bounds, script, lasso=current.loop is not None)) is None:
             self._harmless.add(key)
         return run if run is not None and measure_run(run) < measure_run(current) else None

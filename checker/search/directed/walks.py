@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from math import inf
+from operator import attrgetter
 from random import Random
 from typing import Literal, NamedTuple
 
@@ -37,6 +38,8 @@ SEND_ATTEMPTS = 4
 """How many destination sets are tried when the model refuses to send."""
 PATIENCE = 20
 """The most steps of a phase that a token or a heartbeat could keep going for ever."""
+MAX_REFUSALS, REFUSALS_PER_PACKET = 30, 3
+"""How often the packets of one inbox may be refused before they arrive in order."""
 P_UNIFORM = 0.1
 """The share of uniform runs."""
 P_WITHHELD = 0.4
@@ -93,10 +96,15 @@ def list_own_steps(calls: ModelCalls) -> list[str]:
     return ["signal"] * has_signals + ["internal"] * has_internal_steps
 
 
-def draw_biases(bounds: Bounds, rng: Random, own_steps: Sequence[str] = (), number: int = 1) -> Biases:
-    """Draw the rules of the run with this `number`, for a model with these `own_steps`."""
+def draw_biases(
+    bounds: Bounds, rng: Random, own_steps: Sequence[str] = (), number: int = 1, uses_bound: bool = False
+) -> Biases:
+    """Draw the rules of the run with this `number`, for a model with these `own_steps`.
+
+    It has all the sends of the bound if it `uses_bound`, and else by chance.
+    """
     processes = range(1, bounds.processes + 1)
-    uses_bound = rng.random() < (0.7 if bounds.sends <= LONG_RUN_SENDS else 0.2)
+    uses_bound |= rng.random() < (0.7 if bounds.sends <= LONG_RUN_SENDS else 0.2)
     sends = bounds.sends if uses_bound else rng.randint(min(2, bounds.sends), bounds.sends)
     members = tuple(rng.sample(processes, len(processes) if rng.random() < 0.8 else rng.randint(2, len(processes))))
     warm_up = rng.choice((0, 0, rng.randrange(max(1, sends - 1))))
@@ -191,8 +199,8 @@ def disorder(inbox: list[Transit], rng: Random) -> None:
             inbox.insert(0, inbox.pop(rng.choice((-1, rng.randrange(len(inbox))))))
 
 
-class _CutOff(Exception):
-    """Ends a run that has its most steps."""
+class CutOff(Exception):
+    """Ends a run at one of its limits."""
 
 
 class Walk:
@@ -206,14 +214,12 @@ class Walk:
         if run.scenario is not None:  # it says who sends, and how often
             biases = biases._replace(sends=bounds.sends, members=tuple(run.processes))
         self.run, self.monitor = run, monitor
-        self._biases, self._rng, self._on_step = biases, rng, on_step
-        self._max_steps = MAX_STEPS + bounds.sends * bounds.processes
+        self._rng, self._on_step = rng, on_step
+        self._max_steps: float = MAX_STEPS + bounds.sends * bounds.processes
         self._has_internal_steps = "internal" in list_own_steps(run.calls)
-        self._moments = list(biases.moments)  # those that have yet to happen
-        self._withheld: set[int | str] = set() if biases.is_prompt else {"late"}  # packets by number, and kinds of step
+        self._begin_round(biases)
         # What has happened, for the caller:
         self.schedule: list[Event] = []
-        self.senders: list[int] = []  # of each send
         self.violations = dict.fromkeys(monitor.wrong_at_start(run), 0)  # by property: the steps up to it
         self.deliveries = 0
         self.repeats_after: int | None = None  # the steps up to the first that violates Integrity, checked or not
@@ -221,9 +227,21 @@ class Walk:
         self._last_dests: frozenset[int] = frozenset()
         self._steps_since_send = 0
 
+    def _begin_round(self, biases: Biases) -> None:
+        """Follow these biases from now on. Only a walk of `rounds` changes them."""
+        self._biases = biases
+        self._moments = list(biases.moments)  # those that have yet to happen
+        self._withheld: set[int | str] = set() if biases.is_prompt else {"late"}  # packets by number, and kinds of step
+        self.senders: list[int] = []  # of each send of the round
+
+    @property
+    def sends(self) -> int:
+        """The number of sends in the run."""
+        return sum(local.sent for local in self.run.locals.values())
+
     def execute(self, script: Script = ()) -> None:
         """Follow the script, then take random steps until the run ends or is cut off."""
-        with suppress(_CutOff):
+        with suppress(CutOff):
             resolver = IntentResolver(self.run)
             for intent in script:
                 event = resolver.resolve(intent)
@@ -280,15 +298,23 @@ class Walk:
         return rng.choice(able)
 
     def _take_inbox(self, process: int, inbox: list[Transit], p_disorder: float) -> None:
-        """Receive these packets as far as possible, always the first that the channel and the model allow."""
+        """Receive these packets as far as possible, always the first that the channel and the model allow.
+
+        After many refusals the oldest come first, since a reversed backlog would take quadratic time.
+        """
         if inbox and self._rng.random() < p_disorder:
             disorder(inbox, self._rng)
+        refusals_left = MAX_REFUSALS + REFUSALS_PER_PACKET * len(inbox)
         while inbox:
             self._act_on_moments()
-            if not any(map(self._try_receive, inbox)):
+            refusals = next((index for index, transit in enumerate(inbox) if self._try_receive(transit)), None)
+            if refusals is None:
                 return
             self._maybe_take_internal_step(process)
             inbox = [transit for transit in inbox if transit.number in self.run.in_transit]
+            refusals_left -= refusals
+            if refusals_left < 0:
+                inbox.sort(key=attrgetter("number"))
 
     def _settle(self, try_step: Callable[[], bool]) -> None:
         """Take steps until there is none."""
@@ -409,7 +435,7 @@ class Walk:
 
     def _try_event(self, event: Event) -> bool:
         if len(self.schedule) >= self._max_steps:
-            raise _CutOff
+            raise CutOff
         before = dict(self.run.locals)
         try:
             step = self.run.take(event)

@@ -17,6 +17,8 @@ from .terminal import Output, Terminal, replace_attribute
 SMALLEST_SENDS = 2
 """With fewer sends, no two messages can be out of order."""
 DEEPENING_SECONDS = 10
+EXERCISE_SENDS = 12
+"""An answer with which no sampled run has so many sends is made for a few."""
 CHOOSES_SEARCH = re.compile(
     r"(^|\s)(--(sends|scenario|sizes|silence)([\s=]|$)|--search[\s=]+(random|directed)|--engine[\s=]+z3)"
 )
@@ -72,23 +74,33 @@ def _check_in_time(terminal: Terminal, typed: list[str]) -> Output:
 
 def _check_exercise(terminal: Terminal, exercise: Exercise, model: str) -> Answer:
     """Run the exercise's checks until one fails or warns, and then the samples beyond their bounds."""
-    from precede.checker.search.beyond import MORE_PROCESSES, MORE_SENDS
+    from precede.checker.search.beyond import PROCESSES
 
+    answer = _check_bounds(terminal, exercise, model)
+    if answer.kind != "good":
+        return answer
+    output = terminal.run(["check", model, *exercise.proof, "--sends", str(SMALLEST_SENDS), "--open"])
+    if output.code != HOLDS:
+        return _describe_output(output)
+    # Unlike other models, an answer may not be made for one size.
+    samples = output.result["beyond"]["samples"]
+    processes, sends = (max(sample[name] for sample in samples) for name in ("processes", "sends"))
+    if processes < max(PROCESSES) or sends < EXERCISE_SENDS:
+        return Answer("open", "Not solved", [output], "An answer must work for any number of processes and messages.")
+    return answer
+
+
+def _check_bounds(terminal: Terminal, exercise: Exercise, model: str) -> Answer:
     terminal.write_files(exercise.property_files)
     passed = []
     for options in exercise.checks:
-        output = terminal.run(["check", model, *options, "--open"])
+        output = terminal.run(["check", model, *options, "--no-strict", "--open"])
         if output.code != HOLDS:
             return _describe_output(output)
         if warnings := output.result["warnings"]:
             summary = warnings[0].partition(": ")[0]
             return Answer("open", "Not solved", [output], f"The properties hold, but with a warning: {summary}.")
         passed.append(output)
-    # Unlike other models, an answer must run with any number of processes. It is small, and can afford more runs.
-    for bound in (MORE_SENDS._replace(runs=3 * MORE_SENDS.runs), MORE_PROCESSES._replace(runs=20)):
-        output = terminal.run(["check", model, *exercise.proof, *bound.arguments, "--open"])
-        if output.code != INCOMPLETE or output.result.get("runs") != bound.runs:
-            return _describe_output(output)
     properties = join_with_and(exercise.properties)
     return Answer("good", "Solved", passed, f"{properties} hold in all runs within these bounds.")
 
@@ -96,7 +108,11 @@ def _check_exercise(terminal: Terminal, exercise: Exercise, model: str) -> Answe
 def _prove_exercise(terminal: Terminal, exercise: Exercise, model: str) -> Answer:
     # `prove` adds CausalOrder if the model claims it, and a model without `claims` of its own does.
     with replace_attribute(Model, "claims", tuple(exercise.properties)):
-        return _describe_output(terminal.run(["prove", model, *exercise.proof, "--open"]))
+        proof = _describe_output(terminal.run(["prove", model, *exercise.proof, "--open"]))
+    if proof.kind == "good" and exercise.property_files:  # the proof says nothing of these properties
+        checked = _check_bounds(terminal, exercise, model)
+        return proof if checked.kind == "good" else checked
+    return proof
 
 
 def _describe_output(output: Output) -> Answer:
@@ -114,8 +130,6 @@ def _describe_output(output: Output) -> Answer:
         return Answer("bad", "Error", [output])
     if output.result.get("verdict") != Verdict.HOLDS:
         return Answer("", "Done", [output])
-    if (output.result.get("beyond") or {}).get("failure"):
-        return Answer("bad", "Fails beyond the bound", [output])
     if output.result.get("warnings"):
         return Answer("open", "Holds, with a warning", [output])
     return Answer("good", "Holds within the bound", [output])

@@ -79,6 +79,7 @@ def test_the_redundant_entry_is_marked_and_a_removed_one_says_why(opened, ks):
     assert text(browser, ".line[aria-current] code").endswith("# SND(3)")
 
 
+@pytest.mark.samples
 def test_a_run_beyond_the_bound_says_so_and_shows_the_dropped_entry(opened):
     model = f"{MAILROOM}:SmallTray"
     browser = opened(build_document(check(model, sends=2, strict=True).trace, model=model, ahead=0))

@@ -26,8 +26,8 @@ file.write_text(MODEL)
 os.utime(file, (time.time() - 5,) * 2)
 cell = InteractiveShell.instance().run_cell
 cell("%load_ext autoreload\n%autoreload 2\nfrom precede import check\nfrom clocks import Clocks")
-cell("print('before the edit:', check(Clocks).verdict)")
+cell("print('before the edit:', check(Clocks, strict=False).verdict)")
 file.write_text(MODEL.replace("if all(", "if any("))
 names = "Clocks.receive.__code__.co_names[0]"
-cell(f"print('reloaded:', {names}, '| verdict:', check(Clocks).verdict, '| afterwards:', {names})")
-cell("print('again:', check(Clocks).verdict, '| as a file:', check('clocks.py').verdict)")
+cell(f"print('reloaded:', {names}, '| verdict:', check(Clocks, strict=False).verdict, '| afterwards:', {names})")
+cell("print('again:', check(Clocks, strict=False).verdict, '| as a file:', check('clocks.py', strict=False).verdict)")

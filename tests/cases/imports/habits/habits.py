@@ -24,7 +24,7 @@ class Mine(Model):
             state[packet.sender] += 1
             return Step(state, delivered=[packet.message])
 """
-HEAD = "import precede\ndef show(model='mine.py', **more): print(precede.check(model, sends=2, **more).verdict)\n"
+HEAD = "import precede\ndef show(model='mine.py', **more): print(precede.check(model, sends=2, strict=False, **more).verdict)\n"
 PACKAGE = {  # as after `pip install -e .`; src is on PYTHONPATH
     "src/vc/__init__.py": "",
     "src/vc/config.py": "SLACK = 0",
@@ -73,12 +73,12 @@ CASES = {
     "heavy": FLAT | {
         "common.py": "SLACK = 0\nTABLE = b'x' * 30_000_000",
         "main.py": "import gc, tracemalloc\nshow()\ntracemalloc.start()\n"
-        "for _ in range(5): precede.check('mine.py', sends=1); gc.collect()\n"
+        "for _ in range(5): precede.check('mine.py', sends=1, strict=False); gc.collect()\n"
         "print('growth:', tracemalloc.get_traced_memory()[0] > 45_000_000)",
     },
     "results-file": FLAT | {  # the module opens the file of results when it is imported
         "common.py": "SLACK = 0\nOUT = open('results.txt', 'w', buffering=1)",
-        "main.py": "import common\nfor n in (1, 2): print(n, precede.check('mine.py', sends=n).verdict, file=common.OUT)\n"
+        "main.py": "import common\nfor n in (1, 2): print(n, precede.check('mine.py', sends=n, strict=False).verdict, file=common.OUT)\n"
         "print(repr(open('results.txt').read()))",
     },
     "start-method": FLAT | {
@@ -97,12 +97,12 @@ CASES = {
     },
     "pool": FLAT | {  # a wrong model, whose results come back from other processes
         "common.py": "SLACK = 1",
-        "main.py": "from concurrent.futures import ProcessPoolExecutor\ndef job(n): return precede.check('mine.py', sends=n)\n"
+        "main.py": "from concurrent.futures import ProcessPoolExecutor\ndef job(n): return precede.check('mine.py', sends=n, strict=False)\n"
         "if __name__ == '__main__':\n with ProcessPoolExecutor(1) as pool: print([one.verdict for one in pool.map(job, (1, 2))])",
     },
     "threads": {  # a is right and b is wrong
         "a/mine.py": FLAT["mine.py"], "a/common.py": "SLACK = 0", "b/mine.py": FLAT["mine.py"], "b/common.py": "SLACK = 1",
-        "main.py": "from concurrent.futures import ThreadPoolExecutor\ndef job(f): return precede.check(f + '/mine.py', sends=2)\n"
+        "main.py": "from concurrent.futures import ThreadPoolExecutor\ndef job(f): return precede.check(f + '/mine.py', sends=2, strict=False)\n"
         "print([one.verdict[0] for one in ThreadPoolExecutor(4).map(job, 'ab' * 6)])",
     },
     "venv-inside": FLAT | {

@@ -11,7 +11,7 @@ MODEL = "src/causal/model.py:Clocks"
 
 def follow_advice():
     try:
-        precede.check(MODEL, sends=1)
+        precede.check(MODEL, sends=1, strict=False)
     except precede.PrecedeError as error:
         for name in re.findall(r"importlib\.reload\((.+?)\)", str(error)):
             try:
@@ -22,9 +22,9 @@ def follow_advice():
 
 def answers(names, out, model=MODEL, test=None):
     jobs = {
-        "check": lambda: precede.check(model, sends=2).verdict,
-        "property": lambda: precede.check(model, sends=2, property="props.py:small").verdict,
-        "mixed": lambda: precede.check(model, sends=2, property=test).verdict,
+        "check": lambda: precede.check(model, sends=2, strict=False).verdict,
+        "property": lambda: precede.check(model, sends=2, strict=False, property="props.py:small").verdict,
+        "mixed": lambda: precede.check(model, sends=2, strict=False, property=test).verdict,
         "prove": lambda: precede.prove(model).verdict,
         "explore": lambda: precede.explore(model, sends=2, out=f"{out}/explore").verdict,
         "tlc": lambda: precede.tlc(model, sends=2).verdict,
