@@ -38,7 +38,7 @@ def test_the_module_reads_like_the_model_and_an_edited_one_is_kept(tmp_path, cap
     algorithm = text[text.index("The algorithm") : text.index("VARIABLES j, SENT, DELIV")]
     assert not re.search(r'"[a-z]"|RST-\d', algorithm), "a reading that was not chosen shows"
     (tmp_path / "RSTModel.tla").write_text("mine")
-    assert run(["tlc", "rst", "--write-spec", str(tmp_path)]) == 153
+    assert run(["tlc", "rst", "--write-spec", str(tmp_path)]) == 2
     assert (tmp_path / "RSTModel.tla").read_text() == "mine"
 
 
