@@ -166,6 +166,8 @@ class Model:
             says what it `depends_on`.
         claims: The names of the properties that the paper claims. precede checks these unless the user names others.
             It adds CausalOrder to the claims of a built-in model, also where a subclass inherits them.
+        waives: Those of Integrity and SendProgress that the algorithm does not promise. precede checks both beside
+            the claims, unless they are listed here.
         title: One line that names the algorithm, for `precede list`.
         source: Where it is published.
         status: How we know it: "read in full"; "found" in public text or code; or "reconstructed" from other authors'
@@ -181,6 +183,7 @@ class Model:
     load: ClassVar[Load] = "multicast"
     size: ClassVar[str] = ""
     claims: ClassVar[tuple[str, ...]] = ("CausalOrder", "Delivery")
+    waives: ClassVar[tuple[str, ...]] = ()
     channel: ClassVar[Channel] = "unordered"
     self_messages: ClassVar[SelfMessages] = "forbidden"
     direct: ClassVar[bool] = True

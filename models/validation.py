@@ -32,7 +32,12 @@ FLAGS = ("direct", "semantic", "self_addressed")
 TEXTS = ("title", "source", "status", "assumes", "size")
 HOOKS = {"optional": ("state",), "recover": ("state",), "peer_crashed": ("state", "process")}
 """The parameters of each hook: a method that `Model` lacks, and that precede calls if a model defines it."""
-COLLECTIONS = {"claims": (), "own_copy_modes": ("network", "at-send"), "hooks": tuple(HOOKS)}
+COLLECTIONS = {
+    "claims": (),
+    "waives": ("Integrity", "SendProgress"),
+    "own_copy_modes": ("network", "at-send"),
+    "hooks": tuple(HOOKS),
+}
 """The attributes that list names, with the names that each may list. For `claims` these are the `Properties`."""
 Properties = Mapping[str, tuple[str, ...]]
 """The checker's built-in properties, each with other terms by which users may ask for it."""

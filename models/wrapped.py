@@ -39,6 +39,7 @@ def wrapped(inner: Model, how: str) -> Model:
         "load": inner.load,
         "channel": inner.channel,
         "claims": type(inner).claims,
+        "waives": inner.waives,
         "__module__": type(outer).__module__,
     }
     return type(type(outer).__name__, (type(outer),), words)(**vars(outer))  # type: ignore[no-any-return]

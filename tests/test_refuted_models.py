@@ -54,14 +54,6 @@ def test_tlc_refutes_each_such_property_in_the_written_module(name, tmp_path):
 
 
 @pytest.mark.slow
-def test_prove_warns_of_a_repeated_delivery_that_nobody_asked_about(monkeypatch):
-    monkeypatch.setattr("precede.checker.prover.invariants.rule.driver.prove_rule", lambda *_: None)
-    monkeypatch.setattr("precede.checker.prover.invariants.searches.Searches.find_counterexample", lambda _: None)
-    (warning,) = prove(f"{CASES}/{STAYS}", sends=3, seeds=1, property="CausalOrder").json["warnings"]
-    assert "a second time" in warning
-
-
-@pytest.mark.slow
 def test_ctrl_c_while_a_long_run_is_recorded_keeps_the_violation(tmp_path, capsys, monkeypatch):
     def interrupt(*arguments):
         raise KeyboardInterrupt

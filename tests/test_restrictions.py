@@ -22,6 +22,7 @@ from tests.common.support.tla_runs import needs_java
 
 CASES = Path(__file__).parent / "cases" / "restrictions"
 EXAMPLES = Path(programs.__file__).with_name("examples")
+ONLY_DELIVERY = "CausalOrder and Integrity were not checked"
 PICKS = "only one choice of each `pick` was tried (--search random tries others)"
 SHORT = {"processes": 3, "measured": 30}
 pytestmark = pytest.mark.slow
@@ -47,7 +48,7 @@ def write(name, *lines):
 
 def test_a_check_of_a_model_has_a_restriction_only_if_one_applies():
     assert stated(precede.check("rst", sends=2), 1) == []
-    assert stated(precede.check("rst", sends=2, property="Delivery"), 1) == ["CausalOrder was not checked"]
+    assert stated(precede.check("rst", sends=2, property="Delivery"), 1) == [ONLY_DELIVERY]
 
 
 @pytest.mark.parametrize(("model", "ending"), [("rst", ", slow timers; one seed"), ("null", ", slow timers")])
@@ -209,7 +210,7 @@ def test_a_comparison_names_a_variable_that_changes_only_in_long_runs():
 
 
 def test_a_proof_lists_its_restrictions():
-    assert stated(precede.prove("null", property="Delivery"), 1) == ["CausalOrder was not checked"]
+    assert stated(precede.prove("null", property="Delivery"), 1) == [ONLY_DELIVERY]
 
 
 @needs_java
@@ -222,7 +223,7 @@ def test_a_written_module_says_what_it_omits():
 @needs_java
 @pytest.mark.external
 def test_a_cross_check_has_the_restrictions_of_its_search():
-    assert stated(precede.tlc("rst", sends=1, property="Delivery"), -1) == ["CausalOrder was not checked"]
+    assert stated(precede.tlc("rst", sends=1, property="Delivery"), -1) == [ONLY_DELIVERY]
 
 
 @pytest.mark.parametrize("has_resources", [False, True])

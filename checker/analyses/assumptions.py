@@ -67,6 +67,7 @@ oneself goes through the "network", or is delivered "at-send".
 ABBREVIATIONS = {CAUSAL_ORDER.name: "CO", INTEGRITY.name: "int", DELIVERY.name: "stuck"}
 NOTHING_IN_TRANSIT = "no packet is ever in transit, so none can be duplicated or lost"
 NOTHING_SENT = "no message was ever sent"
+BLOCKED_SENDER = "a sender can be blocked for ever (SendProgress)"
 
 
 @dataclass(frozen=True)
@@ -239,10 +240,11 @@ def result_to_cell(model: str, switch: str, result: Result) -> Cell:
             return Cell(model, switch, "not applicable", bound, note=NOTHING_SENT)
         if result.verdict == Verdict.INCOMPLETE:
             return Cell(model, switch, "incomplete", bound, note=result.stopped or "")
-        # `sending` says whether a sender can be blocked for ever.
-        if (sending := result.sending) is None:
+        sending = result.sending
+        if sending is None or not sending.blocked:
             return Cell(model, switch, "holds", bound)
-        return Cell(model, switch, "holds", bound, note="; ".join(sending.warnings), warning=sending.summary)
+        note = "; ".join([f"{BLOCKED_SENDER}: {sending.explanation}", *sending.warnings])
+        return Cell(model, switch, "holds", bound, note=note, warning=BLOCKED_SENDER)
     worst = min(violated, key=lambda p: (p.name == DELIVERY.name, p.trace_length))
     notes = [f"also {p.name}, by {p.trace_length} steps" for p in violated if p is not worst]
     undecided = [p.name for p in result.properties if p.verdict == Verdict.INCOMPLETE]

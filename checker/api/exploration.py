@@ -21,7 +21,7 @@ from precede.checker.core.problem_options import (
     AnyModel,
     ProblemOptions,
     Property,
-    with_default_integrity,
+    add_implied_properties,
 )
 from precede.checker.core.result import Result
 from precede.checker.support.arguments import explain_arguments
@@ -84,7 +84,7 @@ def _explore(options: ExploreOptions, user_files: UserFiles, progress: ProgressL
         problem = ProblemOptions(**{name: getattr(options, name) for name in PROBLEM_FIELDS}).build_problem()
     notes: tuple[str, ...] = ()
     if not options.properties:
-        problem, notes = with_stored_properties(with_default_integrity(problem), out, user_files)
+        problem, notes = with_stored_properties(add_implied_properties(problem), out, user_files)
     result = _search(problem, out, options, user_files, progress)
     problem = replace(problem, limits=Limits(seconds=options.time_limit))
     result = _rule_out_vacuity(problem, result, progress)

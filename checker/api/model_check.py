@@ -19,7 +19,7 @@ from precede.checker.core.job_result import JobResult
 from precede.checker.core.loading.model_frames import limit_model_calls
 from precede.checker.core.loading.prints import show_all_prints
 from precede.checker.core.problem import DEFAULT_SENDS, Problem
-from precede.checker.core.problem_options import Property, watch_inherited_steps, with_default_integrity
+from precede.checker.core.problem_options import Property, add_implied_properties, watch_inherited_steps
 from precede.checker.core.properties import property_name
 from precede.checker.core.property_records import MINIMALITY
 from precede.checker.core.report_limit import limit_report
@@ -63,7 +63,7 @@ def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Jo
             return run_replica_check(replica_options, progress)
         problem = options.build_problem()
         if not options.properties and options.mode in (Mode.EXPLORE, Mode.DIRECTED):
-            problem = with_default_integrity(problem)
+            problem = add_implied_properties(problem)
         if progress is not None:
             progress.update(STARTING)
         run = _explore if options.mode is Mode.EXPLORE else run_special_mode

@@ -6,7 +6,7 @@ This module has only the options and the result; the work is in `prover/`.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -14,7 +14,7 @@ from precede.checker.core.bounds import DESTS, Channel, Dests, SelfAddressed
 from precede.checker.core.claims import refuse_paper
 from precede.checker.core.job_scope import job_scope
 from precede.checker.core.problem import DEFAULT_PROCESSES
-from precede.checker.core.problem_options import ProblemOptions, Property, build_problem, with_default_integrity
+from precede.checker.core.problem_options import ProblemOptions, Property, add_implied_properties, build_problem
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import Integer, Section, build_options, option, option_like, validate
@@ -128,7 +128,8 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Ou
     if options.formulas and problem.bounds.self_addressed != "forbidden":
         raise UsageError("--formulas has no notation for a proof with messages to oneself; --smt2 writes its formulas")
     hints = load_hints(problem, options.hints)
-    checked = problem if options.properties else with_default_integrity(problem)
+    checked = problem if options.properties else add_implied_properties(problem)
+    problem = replace(problem, checks_senders=checked.checks_senders)
     also_sought = [item for item in checked.properties if item not in problem.properties]
     if options.smt2 is not None:
         prepare_folder(options.smt2)

@@ -88,6 +88,9 @@ class Problem:
     """A script of sends and arrivals; only the runs that follow it are explored."""
     search: SearchOptions = AUTO_SEARCH
     limits: Limits | None = None
+    checks_senders: bool = False
+    """Whether SendProgress counts too. It is not among the `properties`, which would rule out the faster engines, but
+    gets a search of its own if the model refuses a send."""
 
     @property
     def notes(self) -> tuple[str, ...]:

@@ -21,7 +21,7 @@ from .bounds import BOUND_FLAGS, CHANNELS, DESTS, SELF_ADDRESSING_MODES, Bounds,
 from .check_defaults import CheckDefault, find_default_reading, find_default_setting
 from .loading.model_options import parse_process_sets
 from .problem import DEFAULT_PROCESSES, DEFAULT_SENDS, Problem
-from .property_records import MINIMALITY, OWN_DEFAULT_SENDS, find_own_bounds
+from .property_records import MINIMALITY, OWN_DEFAULT_SENDS, SEND_PROGRESS, find_own_bounds
 
 if TYPE_CHECKING:
     from .properties import UserProperty
@@ -98,8 +98,8 @@ class ProblemOptions:
     properties: tuple[Property, ...] = _model_option(
         (),
         "A property, or path.py:name for your own; may be repeated. The name paper stands for all that the model's "
-        "paper promises.  [default: what the model claims; CausalOrder, and for check and explore Integrity, unless "
-        "your own class leaves them out; with faults also Delivery and Integrity]",
+        "paper promises.  [default: what the model claims; for check and explore also Integrity and SendProgress, "
+        "unless the class waives them; with faults also Delivery]",
         metavar="NAME",
         keyword="property",
     )
@@ -211,11 +211,13 @@ def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) 
     return Problem(ModelCalls(loaded, bounds), bounds, properties, scenario)
 
 
-def with_default_integrity(problem: Problem) -> Problem:
-    """Add Integrity to the default properties, as `add_integrity` does. Call it only if the user has named none."""
+def add_implied_properties(problem: Problem) -> Problem:
+    """Add Integrity and SendProgress, unless the model waives them. Call it only if the user has named no property."""
     from .properties import add_integrity
 
-    return replace(problem, properties=add_integrity(problem.properties, problem.calls.model))
+    model = problem.calls.model
+    checks_senders = SEND_PROGRESS.name not in model.waives
+    return replace(problem, properties=add_integrity(problem.properties, model), checks_senders=checks_senders)
 
 
 def watch_inherited_steps(problem: Problem) -> Problem:

@@ -197,7 +197,8 @@ def select_properties(
     UsageError (no such property) or SpecificationError (the object cannot be a property).
     """
     if not specs:
-        return tuple(dict.fromkeys((*default_properties(model), *(FAULT_PROPERTIES if faulty else ()))))
+        endangered = [name for name in FAULT_PROPERTIES if faulty and name not in model.waives]
+        return tuple(dict.fromkeys((*default_properties(model), *endangered)))
     if PAPER in specs:
         defaults = add_integrity(select_properties((), model, faulty=faulty), model)
         promised = (*map(property_name, defaults), *CATALOG[find_original(model)].claims, *list_promises(model))
@@ -268,15 +269,16 @@ def default_properties(model: Model) -> tuple[str, ...]:
     unknown = [claim for claim in claims if claim not in BUILT_IN_PROPERTIES]
     if unknown:
         raise SpecificationError(f"{where} names {unknown[0]!r}: the properties are {', '.join(BUILT_IN_PROPERTIES)}")
+    claims = tuple(name for name in claims if name not in model.waives) or claims
     return claims if CAUSAL_ORDER.name in claims or _has_user_claims(model) else (CAUSAL_ORDER.name, *claims)
 
 
 def add_integrity(properties: tuple[str | UserProperty, ...], model: Model) -> tuple[str | UserProperty, ...]:
-    """Add Integrity to the default properties of a search, unless `claims` that the user wrote leave it out.
+    """Add Integrity to the default properties of a search, unless the model `waives` it.
 
     Every search tests each delivery for it anyway. Since it is `Incidental`, it makes none of them longer.
     """
-    if INTEGRITY.name in properties or _has_user_claims(model):
+    if INTEGRITY.name in (*properties, *model.waives):
         return properties
     return (*properties, Incidental(INTEGRITY.name))
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from typing import Any, NamedTuple, Self
@@ -10,13 +10,13 @@ from typing import Any, NamedTuple, Self
 from precede.checker.support.errors import ModelError
 from precede.checker.support.formats import RESULT
 from precede.checker.support.hooks import html_renderers
-from precede.checker.support.progress import counted
+from precede.checker.support.progress import counted, join_with_and
 from precede.checker.support.stop_reason import StopReason, reason_of
 from precede.checker.support.verdicts import Verdict, combine_verdicts, verdict_exit_code
 from .bounds import Bounds, ReplicaBounds
 from .causal_past import MessageId
 from .departures import describe_departures
-from .property_records import CAUSAL_ORDER, INTEGRITY, MINIMALITY, violation_exit_code
+from .property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY, MINIMALITY, SEND_PROGRESS, violation_exit_code
 
 ASSUMED_SYMMETRY = "assuming process symmetry"
 ASSUMED_VARIABLES = "assuming that the program has no state outside the variables that were read"
@@ -90,9 +90,10 @@ class Counterexample:
     """For a lasso: the number of steps before the loop that repeats for ever."""
 
 
-def warn_of_repeated_delivery(explanation: str | None) -> list[str]:
-    """Return the warning for a violation of Integrity that nobody asked about; no warning for None."""
-    return [f"in some run, {explanation}; --property {INTEGRITY.name} shows such a run"] if explanation else []
+def describe_unchecked(checked: Collection[str], defaults: Iterable[str]) -> list[str]:
+    """Return a clause of a verdict that names those of the `defaults` that were not `checked`, if there are any."""
+    names = [name for name in defaults if name not in checked]
+    return [f"{join_with_and(names)} {'were' if names[1:] else 'was'} not checked"] if names else []
 
 
 class Detail(str):
@@ -142,31 +143,11 @@ class SendingReport(NamedTuple):
 
     @property
     def warnings(self) -> list[str]:
-        """The lines to print under the verdict."""
-        return [f"{summary}: {detail}" if detail else summary for summary, detail in self._list_warnings()]
-
-    @property
-    def summary(self) -> str:
-        """The warnings in one line, without their details; "" if there are none."""
-        return "; ".join(summary for summary, _ in self._list_warnings())
-
-    def _list_warnings(self) -> list[tuple[str, str | None]]:
-        """Return each warning as a summary and its details, if any."""
-        found: list[tuple[str, str | None]] = []
-        if self.blocked:
-            found.append(("a sender can be blocked for ever (SendProgress)", self.explanation))
-        elif self.blocked is None:
-            undecided = (
-                f"the algorithm delays sends, and the search for a blocked sender is incomplete ({self.stopped}); "
-                "`precede check --property SendProgress` decides it"
-            )
-            found.append((undecided, None))
+        """A line to print under the verdict, if no run may have all the sends that the bound allows."""
         sends = counted(self.allowed, "send")
         if self.reached is None:
-            found.append((f"it is not known whether any run reaches {sends}", None))
-        elif self.reached < self.allowed:
-            found.append((f"no run reaches {sends}", f"the most in any run is {self.reached}"))
-        return found
+            return [f"it is not known whether any run reaches {sends}"]
+        return [f"no run reaches {sends}: the most in any run is {self.reached}"] if self.reached < self.allowed else []
 
 
 @dataclass(frozen=True)
@@ -306,8 +287,6 @@ class Result:
     """Whether `distinct_states`, `transitions` and `depth` are those of a search with partial-order reduction."""
     read_states: int | None = None
     """If the verdict assumes that a program's variables are all its state: in how many states they were read."""
-    repeated_delivery: str | None = None
-    """What violates Integrity in a run that the search met while it checked other properties. In JSON, a warning."""
 
     def __post_init__(self) -> None:
         """Reset `shortest` if any counterexample is a lasso."""
@@ -316,10 +295,9 @@ class Result:
 
     @property
     def warnings(self) -> list[str]:
-        """The lines below the verdict, each about a possible problem, such as a sender that can be blocked."""
-        is_checked = any(p.name == INTEGRITY.name for p in self.properties)
-        repeated = [] if is_checked else warn_of_repeated_delivery(self.repeated_delivery)
-        return [*repeated, *self.recorded_warnings, *(self.sending.warnings if self.sending else ())]
+        """The lines below the verdict, each about a possible problem, such as a clock that was not controlled."""
+        sending = None if self.verdict == Verdict.VIOLATED else self.sending
+        return [*self.recorded_warnings, *(sending.warnings if sending else ())]
 
     @property
     def restrictions(self) -> list[str]:
@@ -351,10 +329,14 @@ class Result:
         clauses = self.list_recorded(RestrictionKind.COVERAGE) + self.describe_endless_runs()
         if self.verdict == Verdict.HOLDS:
             clauses += self.describe_unexecuted()
-            main = "Convergence" if isinstance(self.bounds, ReplicaBounds) else CAUSAL_ORDER.name
-            if all(p.name != main for p in self.properties):
-                clauses.append(f"{main} was not checked")
+            clauses += describe_unchecked([p.name for p in self.properties], self.list_defaults())
         return clauses
+
+    def list_defaults(self) -> list[str]:
+        """Return the properties that "holds" is taken to cover. SendProgress matters only if a send was refused."""
+        if isinstance(self.bounds, ReplicaBounds):
+            return ["Convergence"]
+        return [CAUSAL_ORDER.name, DELIVERY.name, INTEGRITY.name, *([SEND_PROGRESS.name] if self.refuses_sends else [])]
 
     def describe_endless_runs(self) -> list[str]:
         """Return a clause for each property that holds at the end of every run, although some runs have no end."""

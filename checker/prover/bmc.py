@@ -23,8 +23,8 @@ from precede.checker.core.departures import readings_suffix
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
-from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY, violation_exit_code
-from precede.checker.core.result import Counterexample, ReceiveEvent, Schedule, SendEvent
+from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, MINIMALITY, violation_exit_code
+from precede.checker.core.result import Counterexample, ReceiveEvent, Schedule, SendEvent, describe_unchecked
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import explain_violation
 from precede.checker.core.semantics.local_steps import Transit
@@ -37,7 +37,6 @@ from precede.checker.render.report import (
     describe_bounds,
     format_table,
     format_violated,
-    unchecked_order_suffix,
 )
 from precede.checker.render.run_report import counterexample_lines
 from precede.checker.support.errors import UsageError
@@ -47,6 +46,7 @@ from precede.checker.support.stop_reason import Stopped, StopReason
 from precede.checker.support.verdicts import (
     CheckedVerdict,
     Verdict,
+    append_restrictions,
     combine_verdicts,
     require_evidence,
     verdict_exit_code,
@@ -288,8 +288,8 @@ def format_verdict(result: BoundedResult) -> str:
         if vacuous and not result.stopped:
             return f"incomplete: {vacuous}; in {runs}"
         return f"incomplete: {result.stopped} stopped the search; no violation found so far in {runs}"
-    unchecked = unchecked_order_suffix(finding.name for finding in result.findings)
-    return f"holds within the bound: for all {runs}; nothing is said of longer runs{unchecked}"
+    unchecked = describe_unchecked([finding.name for finding in result.findings], (CAUSAL_ORDER.name, DELIVERY.name))
+    return append_restrictions(f"holds within the bound: for all {runs}; nothing is said of longer runs", unchecked)
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,7 @@ from rich.segment import Segment
 from rich.text import Text
 
 from precede.checker.core.bounds import Bounds, ReplicaBounds, describe_send_atomicity
-from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY, NO_NEEDLESS_DELAY
+from precede.checker.core.property_records import MINIMALITY, NO_NEEDLESS_DELAY
 from precede.checker.core.result import PropertyResult, RestrictionKind, Result
 from precede.checker.support.notebook_cells import name_source
 from precede.checker.support.progress import join_with_and
@@ -199,11 +199,6 @@ def describe_bounds(bounds: Bounds, scenario: str | None = None) -> str:
 
 def _count(number: int, noun: str) -> str:
     return f"{number} {noun if number == 1 else IRREGULAR_PLURALS.get(noun, noun + 's')}"
-
-
-def unchecked_order_suffix(names: Iterable[str]) -> str:
-    """Return a caveat to append to a positive verdict if CausalOrder is not among `names`, else ""."""
-    return "" if CAUSAL_ORDER.name in names else "; CausalOrder was not checked"
 
 
 def warning_lines(warnings: Iterable[str]) -> list[Text]:

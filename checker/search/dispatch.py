@@ -468,7 +468,6 @@ def _merge_results(histories: Result, states: Result) -> Result:
         properties=properties,
         complete=all(p.empty for p in incomplete),  # for an `empty` one, all runs were covered
         stopped=states.stopped if incomplete else None,
-        repeated_delivery=histories.repeated_delivery or states.repeated_delivery,
         shortest=histories.shortest and (states.shortest or not states.reduced),
         notes=(*histories.notes, Detail(f"{', '.join(by_name)}: checked on global states (engine states)")),
         **{name: getattr(states, name) for name in counts},

@@ -114,4 +114,4 @@ def merge_violations(first: Result, later: Result) -> Result:
     violated = {p.name for p in later.properties if p.verdict == Verdict.VIOLATED}
     by_name |= {p.name: p for p in first.properties if p.verdict == Verdict.VIOLATED and p.name not in violated}
     properties = tuple(by_name[p.name] for p in first.properties)  # only `first` has them all, in the user's order
-    return replace(later, properties=properties, repeated_delivery=first.repeated_delivery or later.repeated_delivery)
+    return replace(later, properties=properties)

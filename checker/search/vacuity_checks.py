@@ -19,7 +19,7 @@ from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem, count_allowed_sends
 from precede.checker.core.property_records import SEND_PROGRESS
-from precede.checker.core.result import Result, SendingReport
+from precede.checker.core.result import Counterexample, PropertyResult, Result, SendingReport
 from precede.checker.core.scenario import Scenario
 from precede.checker.support.stop_reason import OUT_OF_MEMORY, is_interrupt
 from precede.checker.support.verdicts import Verdict
@@ -35,7 +35,9 @@ from .explicit.storage.tables import Array
 from .series import OnProgress
 
 MAX_STATES = 1_000_000
-"""The search for blocked senders may visit this many global states, or as many as the check itself stored."""
+"""The search for blocked senders may visit this many global states, or as many as the check itself stored.
+
+There is no such limit where SendProgress counts, and the check had its states in memory."""
 REDUCTION_FACTOR = 100
 """A state of a reduced search counts for this many, since the search for blocked senders is not reduced."""
 MAX_STATES_AFTER_WALKS = 50_000
@@ -63,6 +65,7 @@ def downgrade_unfinished_scenario(problem: Problem, result: Result, on_progress:
 def add_sending_report(problem: Problem, result: Result, on_progress: OnProgress = None) -> Result:
     """Return the result with its field `sending` filled in. This needs another search only if the model refused a send.
 
+    That search also gives the verdict on SendProgress, if the problem `checks_senders` and nothing else is violated.
     The result of a search that ended early is returned unchanged.
     """
     calls, bounds = problem.calls, problem.bounds
@@ -75,19 +78,33 @@ def add_sending_report(problem: Problem, result: Result, on_progress: OnProgress
     allows_all_sends = problem.scenario is None or any(p.verdict == Verdict.HOLDS for p in result.properties)
     if allows_all_sends and not result.refuses_sends:
         return replace(result, sending=SendingReport(allowed, reached=allowed, blocked=False))
-    max_states = MAX_STATES_AFTER_WALKS if has_walked else _state_budget(result)
+    has_sends = result.judged is None or result.judged.sends > 0  # otherwise the result already says what is wrong
+    is_open = result.verdict != Verdict.VIOLATED and SEND_PROGRESS.name not in problem.properties
+    counts = problem.checks_senders and is_open and has_sends
+    max_states = MAX_STATES_AFTER_WALKS if has_walked else _state_budget(result, counts)
     watch = _new_monitor(problem, result, max_states, on_progress)
     with calls.program or nullcontext(), calls.marks_apart(), watch:
-        sending = check_send_progress(calls, bounds, problem.scenario, allowed, watch)
-    return replace(result, sending=sending, seconds=result.seconds + watch.seconds)
+        sending, counterexample = check_send_progress(calls, bounds, problem.scenario, allowed, watch)
+    result = replace(result, sending=sending, seconds=result.seconds + watch.seconds)
+    return _add_send_progress(result, sending, counterexample) if counts else result
 
 
-def _state_budget(result: Result) -> int:
-    """Return how many states the search for blocked senders may visit after an exhaustive check."""
+def _add_send_progress(result: Result, sending: SendingReport, counterexample: Counterexample | None) -> Result:
+    verdict = {True: Verdict.VIOLATED, False: Verdict.HOLDS, None: Verdict.INCOMPLETE}[sending.blocked]
+    sends = None if result.judged is None else result.judged.sends
+    found = PropertyResult(SEND_PROGRESS.name, verdict, counterexample, evaluated=sends)
+    result = replace(result, properties=(*result.properties, found))
+    if sending.blocked is None and result.complete:
+        return replace(result, complete=False, stopped=sending.stopped)
+    return result
+
+
+def _state_budget(result: Result, counts: bool) -> int | None:
+    """Return how many states the search for blocked senders may visit after an exhaustive check; None for all."""
     if result.engine == "spark" or result.omission_probability is not None:  # its states were not all in memory
         return MAX_STATES
     known_to_fit = (result.distinct_states or 0) * (REDUCTION_FACTOR if result.reduced else 1)
-    return max(MAX_STATES, known_to_fit + 1)  # a search stops as soon as it has as many states as its limit
+    return None if counts else max(MAX_STATES, known_to_fit + 1)  # a search stops as soon as it reaches its limit
 
 
 def _new_monitor(problem: Problem, result: Result, states: int | None, on_progress: OnProgress) -> LimitMonitor:
@@ -124,7 +141,7 @@ class _SendProgressSearch(BreadthFirstSearch):
 @retry_with_forwarding
 def check_send_progress(
     calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, allowed: int, watch: LimitMonitor
-) -> SendingReport:
+) -> tuple[SendingReport, Counterexample | None]:
     """Check SendProgress, and find the most sends of any run; the bound permits `allowed`.
 
     Anything that is undecided when `watch` stops the search is None in the result.
@@ -148,8 +165,8 @@ def check_send_progress(
     # In an unfinished search, the most sends so far are only a lower bound, unless no run can have more.
     reached = search.reached_sends if search.complete or search.reached_sends == allowed else None
     if counterexample is None:
-        return SendingReport(allowed, reached, blocked=False if search.complete else None, stopped=watch.reason)
-    return SendingReport(allowed, reached, True, counterexample.explanation, watch.reason)
+        return SendingReport(allowed, reached, blocked=False if search.complete else None, stopped=watch.reason), None
+    return SendingReport(allowed, reached, True, counterexample.explanation, watch.reason), counterexample
 
 
 class _ScenarioCompletionSearch(DepthFirstSearch):

@@ -44,7 +44,9 @@ STOPPED = PropertyResult("Delivery", "incomplete")
 
 def test_each_verdict_names_its_bound_and_its_assumptions():
     runs = "3 processes with at most 4 multicasts, unordered channels, no self-addressed messages"
-    assert format_verdict(make_result(HOLDS)) == f"holds for all runs of {runs}"
+    assert format_verdict(make_result(HOLDS)).split("; ") == [
+        f"holds for all runs of {runs}", "Delivery and Integrity were not checked"
+    ]  # fmt: skip
     assert format_verdict(make_result(HOLDS, violated("Delivery", 2))) == f"violated: Delivery; in runs of {runs}"
     incomplete = make_result(HOLDS, STOPPED, complete=False, stopped="the time limit of 3 s was reached")
     assert format_verdict(incomplete).startswith("incomplete: the time limit of 3 s was reached; no violation")

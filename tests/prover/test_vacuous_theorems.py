@@ -1,6 +1,6 @@
-"""Tests against misleading theorems: `prove` warns of blocked senders, and keeps properties of the same name apart.
+"""Tests against misleading theorems: `prove` looks for blocked senders, and keeps properties of the same name apart.
 
-A model that stops sending satisfies causal order trivially, so its proof needs a warning. A hint is a candidate
+A model that stops sending satisfies causal order trivially, so it gets no theorem. A hint is a candidate
 invariant from the user. Two lambdas share a name, and proving one must not count as proving the other.
 """
 
@@ -44,16 +44,16 @@ class Window(Model):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("sends", [1, 3])
-def test_stop_and_wait_without_acknowledgements_is_proved_with_a_warning(sends):
+def test_stop_and_wait_without_acknowledgements_is_not_proved(sends):
     theorem = prove(NO_ACKS, sends=sends, seeds=1)
-    assert theorem.proved and theorem.sending["blocked"]
-    assert theorem.splitlines()[2] == f"warning: {theorem.warnings[0]}"
-    assert theorem.warnings[0].endswith("after its first message")
+    assert theorem.exit_code == 12 and theorem.sending["blocked"]
+    assert theorem.trace.violation.explanation.endswith("after its first message")
 
 
 @pytest.mark.slow
 def test_a_long_run_finds_a_window_that_never_reopens():
-    assert find_blocked_sender(build_problem(Window).calls, lambda text: None).endswith("after its first 256 messages")
+    _, counterexample = find_blocked_sender(build_problem(Window).calls, lambda text: None)
+    assert counterexample.explanation.endswith("after its first 256 messages")
 
 
 @pytest.mark.slow

@@ -57,19 +57,21 @@ class Deaf(StopAndWait):
 
 
 @pytest.mark.parametrize("how", ENGINES, ids=str)
-def test_stop_and_wait_without_acknowledgements_is_reported_under_the_verdict(how):
+def test_stop_and_wait_without_acknowledgements_violates_send_progress(how):
     result = check(NO_ACKS, **how)
-    verdict, blocked, unreached = result.splitlines()[1:4]
-    assert verdict.startswith("holds") and result.exit_code == 0
-    assert blocked.startswith("warning: a sender can be blocked for ever") and blocked.endswith("its first message")
-    assert unreached == "warning: no run reaches 4 sends: the most in any run is 3"
-    assert [f"warning: {warning}" for warning in result.warnings] == [blocked, unreached]
+    assert result.startswith("violated: SendProgress") and result.exit_code == 12 and result.warnings == []
+    assert result.trace.violation.explanation.endswith("its first message")
     assert [result.sending[field] for field in ("allowed", "reached", "blocked")] == [4, 3, True]
+
+
+def test_without_send_progress_a_warning_says_how_many_sends_a_run_has():
+    result = check(NO_ACKS, property="CausalOrder")
+    assert result.holds and result.splitlines()[2] == "warning: no run reaches 4 sends: the most in any run is 3"
 
 
 @pytest.mark.parametrize("how", [{}, {"symmetry": True}, {"search": "random", "walks": 20}], ids=str)
 def test_a_direct_model_that_stops_sending_is_reported(how):
-    assert len(check(f"{STEPS}:Mute", processes=2, sends=3, **how).warnings) == 2
+    assert check(f"{STEPS}:Mute", processes=2, sends=3, **how).properties["SendProgress"].verdict == "violated"
 
 
 @pytest.mark.parametrize("polls", [0, 1])
@@ -113,13 +115,15 @@ def test_a_shrunk_counterexample_still_allows_the_refused_send():
 
 def test_a_search_for_blocked_senders_that_is_cut_short_says_so(monkeypatch):
     monkeypatch.setattr(vacuity_checks, "MAX_STATES", 5)
-    result = check(StopAndWait, sends=3, engine="histories")
-    assert result.sending["blocked"] is None and "the limit of 5 states" in result.splitlines()[2]
+    assert check(StopAndWait, sends=3, engine="histories").properties["SendProgress"].verdict == "holds"
+    result = check(StopAndWait, sends=3, fingerprints=True)  # its states need not fit into memory
+    assert result.properties["SendProgress"].verdict == "incomplete" and result.exit_code == 3
+    assert result.splitlines()[1].startswith("incomplete: the limit of 5 states")
 
 
 @pytest.mark.parametrize("how", ENGINES, ids=str)
 def test_a_scenario_with_a_refused_send_is_incomplete(how):
-    result = check(f"{STEPS}:Mute", scenario=CASES / "check/triangle.txt", **how)
+    result = check(f"{STEPS}:Mute", scenario=CASES / "check/triangle.txt", property=["CausalOrder", "Delivery"], **how)
     assert result.exit_code == 3 and {p.verdict for p in result.properties.values()} == {"incomplete"}
     assert result.splitlines()[1].startswith("incomplete: no run finishes the scenario: m2 is never sent")
     assert (result.sending["blocked"], result.sending["reached"]) == (True, 1)
@@ -160,16 +164,17 @@ def test_fingerprints_leave_agreement_open_where_there_are_cycles():
 
 
 def test_the_verdict_says_when_causal_order_was_not_checked():
-    assert check("null", sends=2, property="Delivery").splitlines()[1].endswith("; CausalOrder was not checked")
+    verdict = check("null", sends=2, property="Delivery").splitlines()[1]
+    assert verdict.endswith("; CausalOrder and Integrity were not checked")
     assert "not checked" not in check("rst", sends=2)
 
 
 @pytest.mark.external
-def test_explore_gives_the_same_warnings_also_when_it_resumes(tmp_path):
+def test_explore_gives_the_same_verdict_also_when_it_resumes(tmp_path):
     pytest.importorskip("pyspark")
     model, scenario = f"{STEPS}:Mute", CASES / "check/triangle.txt"
     command = [sys.executable, "-m", "precede", "explore", model, "--scenario", scenario, "--out", tmp_path / "out"]
     for _ in range(2):
         done = subprocess.run([*command, "--master", "local[1]"], capture_output=True, text=True, check=False)
-        assert done.returncode == 3
-        assert done.stdout.splitlines()[1:4] == check(model, scenario=scenario).splitlines()[1:4]
+        assert done.returncode == 12
+        assert done.stdout.splitlines()[0] == check(model, scenario=scenario).splitlines()[0]

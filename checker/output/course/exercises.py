@@ -11,6 +11,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from precede.checker.core.property_records import INTEGRITY
+
 
 @dataclass(frozen=True)
 class Exercise:
@@ -49,8 +51,8 @@ class Exercise:
 
     @property
     def checks(self) -> list[list[str]]:
-        """The options of `precede check`, for each of the bounds."""
-        return [[*self.proof, *shlex.split(bound)] for bound in self.bounds]
+        """The options of `precede check`, for each of the bounds. Named properties would leave out Integrity."""
+        return [[*self.proof, "--property", INTEGRITY.name, *shlex.split(bound)] for bound in self.bounds]
 
 
 def read_exercises() -> list[Exercise]:

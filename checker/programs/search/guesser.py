@@ -204,5 +204,4 @@ class Guesser:
 def _leave_open(result: Result, stopped: str | None, violations: list[PropertyResult]) -> Result:
     """Return the result of a guess that was not tested: all properties but the real `violations` are incomplete."""
     properties = tuple(p if p in violations else PropertyResult(p.name, Verdict.INCOMPLETE) for p in result.properties)
-    result = replace(result, repeated_delivery=None)  # the program itself may not make that run
     return replace(result, properties=properties, complete=False, exhaustive=False, stopped=stopped, shortest=False)

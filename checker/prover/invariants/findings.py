@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import property_name
 from precede.checker.core.property_records import CAUSAL_ORDER
-from precede.checker.core.result import Result, SendingReport, warn_of_repeated_delivery
+from precede.checker.core.result import Result, SendingReport
 from precede.checker.core.trace import Trace
 from precede.checker.support.errors import VIOLATED
 from precede.checker.support.verdicts import Verdict, verdict_exit_code
@@ -93,7 +93,7 @@ class ProofFindings:
     calls: int = 0  # calls of the model in which the formulas were compared with Python
     values: int = 0  # values compared in those calls
     uncompared: list[tuple[str, int]] = field(default_factory=list)  # (file, line) of the branches that none has taken
-    repeated_delivery: str | None = None  # a violation of Integrity, if nobody has asked for that property
+    unchecked: list[str] = field(default_factory=list)  # the default properties that are neither proved nor searched
 
     @property
     def trace_length(self) -> int | None:
@@ -112,8 +112,8 @@ class ProofFindings:
 
     @property
     def warnings(self) -> list[str]:
-        """Blocked senders, unreached sends and repeated deliveries, found within the bound or in a long run."""
-        return [*(self.sending.warnings if self.sending else ()), *warn_of_repeated_delivery(self.repeated_delivery)]
+        """A line if no run within the bound has all its sends."""
+        return self.sending.warnings if self.sending and not self.violated else []
 
     @property
     def names(self) -> list[str]:

@@ -15,6 +15,8 @@ from dataclasses import replace
 from rich.text import Text
 
 from precede.checker.core.departures import describe_departures, readings_suffix
+from precede.checker.core.property_records import CAUSAL_ORDER
+from precede.checker.core.result import describe_unchecked
 from precede.checker.render import report
 from precede.checker.render.report import (
     describe_bounds,
@@ -246,8 +248,9 @@ def list_restrictions(outcome: ProofFindings) -> list[str]:
     """Return the clauses on what a proof has left out. Its hypotheses are part of the theorem, and stand apart."""
     if outcome.verdict == Verdict.VIOLATED or outcome.outside:
         return []
-    order = "" if outcome.has_causal_order_lemma else report.unchecked_order_suffix(outcome.names)
-    return [suffix.removeprefix("; ") for suffix in (order, describe_uncompared(outcome.uncompared)) if suffix]
+    lemmas = [CAUSAL_ORDER.name] if outcome.has_causal_order_lemma else []
+    uncompared = describe_uncompared(outcome.uncompared).removeprefix("; ")
+    return [*describe_unchecked(lemmas, outcome.unchecked), *filter(None, [uncompared])]
 
 
 def _format_hypotheses(outcome: ProofFindings) -> Iterator[str]:

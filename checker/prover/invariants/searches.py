@@ -20,10 +20,10 @@ from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.property_records import INTEGRITY, MINIMALITY, violation_exit_code
+from precede.checker.core.property_records import MINIMALITY, SEND_PROGRESS, violation_exit_code
 from precede.checker.core.report_limit import limit_report
-from precede.checker.core.result import Result
 from precede.checker.core.semantics import Run
+from precede.checker.core.trace import record_trace
 from precede.checker.render.report import explain_incomplete
 from precede.checker.search.default_check import check_briefly, find_default_bounds
 from precede.checker.search.directed.blocked_senders import find_blocked_sender
@@ -107,7 +107,7 @@ class Searches:
         """Copy the result of model checking into the outcome. Only `holds_within_bound` lets a proof begin."""
         outcome, result = self.outcome, bounded.result
         outcome.sending = result.sending
-        self._note_repeated_delivery(result)
+        outcome.unchecked = [name for name in result.list_defaults() if all(p.name != name for p in result.properties)]
         for checked in result.properties:
             outcome.evaluated_within_bound[checked.name] = checked.evaluated or 0
             outcome.skipped_within_bound[checked.name] = checked.skipped
@@ -117,10 +117,6 @@ class Searches:
             outcome.holds_within_bound = True
         else:
             outcome.stopped = explain_incomplete(result)
-
-    def _note_repeated_delivery(self, result: Result) -> None:
-        if all(checked.name != INTEGRITY.name for checked in result.properties):
-            self.outcome.repeated_delivery = self.outcome.repeated_delivery or result.repeated_delivery
 
     def _record_violations(self, checked: CheckOutcome) -> None:
         outcome, result = self.outcome, checked.result
@@ -224,11 +220,18 @@ class Searches:
 
     def find_blocked_sender(self) -> None:
         """Look beyond the bound for a blocked sender, which would make the theorem true but useless."""
-        sending = self.outcome.sending  # what model checking has found about refused sends, if there were any
-        if not sending or sending.blocked or self.background.has_found_no_blocked_sender():
+        outcome = self.outcome
+        if not outcome.question.checks_senders or self.background.has_found_no_blocked_sender():
             return
-        if explanation := find_blocked_sender(self.outcome.question.calls, self.report_progress):
-            self.outcome.sending = sending._replace(blocked=True, explanation=explanation)
+        if found := find_blocked_sender(outcome.question.calls, self.report_progress):
+            run, witness = found
+            outcome.violated = [SEND_PROGRESS.name]
+            if outcome.sending:
+                outcome.sending = outcome.sending._replace(blocked=True, explanation=witness.explanation)
+            outcome.trace = record_trace(
+                run.calls, run.bounds, witness.schedule, property=SEND_PROGRESS.name, witness=witness,
+                source="precede prove",
+            )  # fmt: skip
 
     def test_refused_model(self) -> None:
         """Search for a counterexample in a model that cannot be translated. The progress line says so meanwhile."""
@@ -302,7 +305,6 @@ class Searches:
             return
         problem = replace(outcome.question, properties=(*properties, *self.also_sought))
         checked = check_briefly(problem, bounds, Limits(max_states, self.seconds_left()), self._show_counts)
-        self._note_repeated_delivery(checked.result)
         if checked.result.verdict == Verdict.VIOLATED:
             self._record_violations(checked)
             return

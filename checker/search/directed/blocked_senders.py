@@ -11,7 +11,7 @@ from random import Random
 
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.property_records import SEND_PROGRESS
-from precede.checker.core.result import Event, SendEvent
+from precede.checker.core.result import Counterexample, Event, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import explain_violation
 
@@ -23,8 +23,8 @@ STEPS_PER_SEND = 8
 """The run is cut off after this many steps for each send, since a model may be able to idle for ever."""
 
 
-def find_blocked_sender(calls: ModelCalls, tick: Callable[[str], None]) -> str | None:
-    """Return the explanation of how a long run blocks a sender for ever (SendProgress), or None, which proves nothing.
+def find_blocked_sender(calls: ModelCalls, tick: Callable[[str], None]) -> tuple[Run, Counterexample] | None:
+    """Return a long run that blocks a sender for ever (SendProgress), or None, which proves nothing.
 
     Process 1 sends to one destination set whenever it can. While the model refuses, other steps are taken at random.
     `tick` receives a progress message, and may raise to stop the search.
@@ -33,15 +33,15 @@ def find_blocked_sender(calls: ModelCalls, tick: Callable[[str], None]) -> str |
     bounds = replace(calls.bounds, sends=sends, sends_per_process=None)
     run, random = Run(ModelCalls(calls.loaded, bounds), bounds), Random(0)
     send = SendEvent(1, bounds.destination_sets(1)[0])
+    schedule: list[Event] = []
     for _ in range(STEPS_PER_SEND * bounds.sends):
         tick("looking for a blocked sender in a long run")
         if run.locals[1].sent == bounds.sends:
             break
-        if run.ways_to_send(1, send.dests):
-            run.take(send)
-            continue
-        steps: list[Event] = [*run.enabled_receives(), *run.forced_internals(), *run.enabled_joints()]
+        steps: list[Event] = [send] if run.ways_to_send(1, send.dests) else []
+        steps = steps or [*run.enabled_receives(), *run.forced_internals(), *run.enabled_joints()]
         if not steps:
-            return explain_violation(run, SEND_PROGRESS.name, ()).explanation
-        run.take(random.choice(steps))
+            return run, explain_violation(run, SEND_PROGRESS.name, tuple(schedule))
+        schedule.append(random.choice(steps))
+        run.take(schedule[-1])
     return None

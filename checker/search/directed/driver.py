@@ -19,10 +19,10 @@ from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.properties import UserProperty, depends_on_quiescence, property_name
 from precede.checker.core.property_records import violation_exit_code
-from precede.checker.core.result import EventCounts, warn_of_repeated_delivery
+from precede.checker.core.result import EventCounts
 from precede.checker.core.trace import Trace
 from precede.checker.core.vacuity import REQUIRED_EVENTS, explain_vacuity
-from precede.checker.render.report import arrange_report, describe_bounds, format_table, format_violated, warning_lines
+from precede.checker.render.report import arrange_report, describe_bounds, format_table, format_violated
 from precede.checker.render.run_report import counterexample_lines
 from precede.checker.support.errors import ModelError, PropertyError
 from precede.checker.support.formats import SEEK
@@ -128,15 +128,10 @@ class SeekResult(JobResult):
 
     trace = shortest
 
-    @property
-    def warnings(self) -> list[str]:
-        """What the runs showed beside the properties that were checked."""
-        return warn_of_repeated_delivery(self.statistics.repeated_delivery)
-
     def lines(self) -> list[Text]:
         """Return the verdict, the shortest counterexample if there is one, and the table of properties."""
         heading, verdict, *summary = format_report(self)
-        verdict_lines = [Text(append_restrictions(verdict, self.restrictions)), *warning_lines(self.warnings)]
+        verdict_lines = [Text(append_restrictions(verdict, self.restrictions))]
         return arrange_report(heading, verdict_lines, counterexample_lines(self.trace) if self.trace else [], summary)
 
     def as_json(self) -> dict[str, Any]:
@@ -155,7 +150,7 @@ class SeekResult(JobResult):
             stopped=self.statistics.stopped or None,
             seconds=round(self.statistics.seconds, 3),
             exit_code=self.exit_code,
-            warnings=self.warnings,
+            warnings=[],
             restrictions=self.restrictions,
         )
 

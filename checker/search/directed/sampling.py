@@ -50,13 +50,6 @@ class _DistinctCounts:
             self.deliveries.add(hash((next(sends), process)))
 
 
-class _SampledSending(SendingReport):
-    """What sampled runs show of blocked senders. It warns of nothing, since no "holds" rests on it."""
-
-    def _list_warnings(self) -> list[tuple[str, str | None]]:
-        return []
-
-
 def search_randomly(problem: Problem, on_progress: OnProgress = None) -> Result:
     """Take the problem's number of independent random runs. If its options allow it, end soon after a violation.
 
@@ -103,7 +96,7 @@ def report_violations(problem: Problem, search: GuidedSearch, violations: Mappin
             counts.add_step(run, before, step)
     allowed = count_allowed_sends(problem)
     reached = allowed if search.statistics.most_sends >= allowed else None
-    sending = _SampledSending(allowed, reached, SEND_PROGRESS.name in violations or None, stopped=ENDED_EARLY)
+    sending = SendingReport(allowed, reached, SEND_PROGRESS.name in violations or None, stopped=ENDED_EARLY)
     result = _build_result(problem, search, violations, counts)
     return replace(result, search="directed", sending=sending)
 
@@ -132,7 +125,6 @@ def _build_result(
         peak_memory_bytes=peak_memory(),
         labels=search.calls.labels(),
         scenario=problem.scenario.name if problem.scenario else None,
-        repeated_delivery=stats.repeated_delivery,
     )
 
 

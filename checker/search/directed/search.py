@@ -14,7 +14,7 @@ from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.property_records import INTEGRITY, list_sought, violation_exit_code
+from precede.checker.core.property_records import list_sought, violation_exit_code
 from precede.checker.core.result import Counterexample, EventCounts, Schedule, SendEvent
 from precede.checker.core.scenario import Scenario
 from precede.checker.core.semantics import Run
@@ -64,7 +64,6 @@ class SearchStatistics:
     seconds: float = 0.0
     stopped: str = ""  # why the search ended; empty if every property is violated
     found: dict[str, Discovery] = field(default_factory=dict)
-    repeated_delivery: str | None = None  # as in `Result`
     evaluated: Counter[str] = field(default_factory=Counter)
     """For each property, its instances in the runs up to its first violation. Repeated ones count each time."""
     skipped: Counter[str] = field(default_factory=Counter)
@@ -193,21 +192,17 @@ class GuidedSearch:
     def _run_once(self, watch: LimitMonitor) -> Walk:
         """Take the next run, and record its violations."""
         stats = self.statistics
-        seeks_repetition = INTEGRITY.name not in self._properties and not stats.repeated_delivery
-        walk = self._walk_quickly(seeks_repetition)
+        walk = self._walk_quickly()
         if walk is None:
             walk = self._walk(SharingRun(self.calls, self.bounds, self._scenario, self._shared_steps))
         stats.runs += 1  # not before: a run that is broken off does not count
         for name, steps in sorted(walk.violations.items()):
             del self._undecided[name]
             stats.found[name] = Discovery(stats.runs, stats.steps + steps, watch.seconds, tuple(walk.schedule[:steps]))
-        if walk.repeats_after and seeks_repetition:
-            replay, schedule = Run(self.calls, self.bounds, self._scenario), tuple(walk.schedule[: walk.repeats_after])
-            stats.repeated_delivery = replay_and_explain(replay, INTEGRITY.name, schedule).explanation
         self._count_events(walk)
         return walk
 
-    def _walk_quickly(self, seeks_repetition: bool) -> Walk | None:
+    def _walk_quickly(self) -> Walk | None:
         """Take the next run as a `QuickRun`. Return None if it cannot be one, or has anything to report."""
         if not self.takes_quick_runs:
             return None
@@ -215,7 +210,7 @@ class GuidedSearch:
             walk = self._walk(QuickRun(self.calls, self.bounds))
         except UnknownMessage:
             return None
-        return None if walk.violations or (walk.repeats_after and seeks_repetition) else walk
+        return None if walk.violations else walk
 
     def _walk(self, run: Run) -> Walk:
         """Take the steps that the seed has for the next run. Raises the failure of the model or a property."""

@@ -21,7 +21,7 @@ from typing import Literal, NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.property_records import DELIVERY, INTEGRITY
+from precede.checker.core.property_records import DELIVERY
 from precede.checker.core.result import Event, FaultEvent, SendEvent
 from precede.checker.core.semantics import ImpossibleStep, Run, StepTaken, Transit
 from precede.checker.core.semantics.monitor import Locals, Monitor
@@ -222,7 +222,6 @@ class Walk:
         self.schedule: list[Event] = []
         self.violations = dict.fromkeys(monitor.wrong_at_start(run), 0)  # by property: the steps up to it
         self.deliveries = 0
-        self.repeats_after: int | None = None  # the steps up to the first that violates Integrity, checked or not
         self.has_refused_send = False  # whether the model may have refused one
         self._last_dests: frozenset[int] = frozenset()
         self._steps_since_send = 0
@@ -447,8 +446,6 @@ class Walk:
             self.senders.append(event.process)
             self._last_dests, self._steps_since_send = event.dests, 0
         self.deliveries += len(step.deliveries)
-        if self.repeats_after is None and INTEGRITY.name in step.wrong:
-            self.repeats_after = len(self.schedule)
         for name in self.monitor.wrong_after(self.run, before, step):
             self.violations.setdefault(name, len(self.schedule))
         if self._on_step is not None:

@@ -28,7 +28,6 @@ from precede.checker.core.property_records import (
     AGREEMENT,
     DELIVERY,
     FIFO_ORDER,
-    INTEGRITY,
     MINIMALITY,
     NO_NEEDLESS_DELAY,
     SEND_PROGRESS,
@@ -47,7 +46,7 @@ from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import OUT_OF_MEMORY
 from precede.checker.support.verdicts import Verdict
 from .checks.local_checks import DEADLOCK
-from .checks.property_monitors import BUILT_IN_BITS, MINIMALITY_PARTS, Properties, assign_bits
+from .checks.property_monitors import MINIMALITY_PARTS, Properties, assign_bits
 from .event_counts import may_have_refused_send, weigh_evidence
 from .explanations import explain_undelivered, explain_violation
 from .reduction.reduced_cycles import is_acyclic
@@ -166,7 +165,6 @@ def explore(
             judged=event_counts,
             exhaustive=exhaustive,
             refuses_sends=may_have_refused_send(space),
-            repeated_delivery=explain_repeated_delivery(run),
         )
 
 
@@ -174,14 +172,6 @@ def _find_schedule(search: Search, bits: dict[str, int], name: str) -> Schedule:
     """Return the shortest run to a violation of a property that the search has met so far."""
     sites = (site for bit, site in search.violations.items() if bit & bits[name])
     return search.trace_to(min(sites, key=lambda site: site.steps))[0]
-
-
-def explain_repeated_delivery(search: Search) -> str | None:
-    """If Integrity is not checked, explain its first violation, which the kernels note in every search."""
-    bit = BUILT_IN_BITS[INTEGRITY.name]
-    if INTEGRITY.name in search.monitor.by_name or bit not in search.violations:
-        return None
-    return build_counterexample(search, bit, INTEGRITY.name).explanation
 
 
 def _select_search(search: str, keep: str) -> type[Search]:
@@ -309,7 +299,7 @@ def build_lasso_result(search: Search, name: str, prefix: list[int], cycle: list
 def build_counterexample(search: Search, bit: int, name: str) -> Counterexample:
     """Return the run to the first violation of a property bit, with its explanation."""
     schedule, _, after = search.trace_to(search.violations[bit])
-    item = search.monitor.by_name.get(name, name)  # the monitor lacks Integrity if that was only noted on the way
+    item = search.monitor.by_name[name]
     calls = search.space.calls
     # Some explanations need a replay in plain Python, such as those that show the arguments of a user's property.
     shows_arguments = isinstance(item, UserProperty) and item.words is not None

@@ -18,7 +18,7 @@ from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.loading.digest import model_result_fields
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name, require_local
-from precede.checker.core.property_records import DELIVERY, INTEGRITY, MINIMALITY
+from precede.checker.core.property_records import DELIVERY, MINIMALITY
 from precede.checker.core.result import NO_FACTS_RESULT, Counterexample, Detail, LabelCount, PropertyResult, Result
 from precede.checker.core.scenario import Scenario
 from precede.checker.support.errors import CallDoesNotReturn, ModelError, PropertyError, SymmetryRefused, UsageError
@@ -29,7 +29,6 @@ from precede.checker.support.stop_reason import OUT_OF_MEMORY
 from precede.checker.support.verdicts import Verdict
 from ..explicit.checks.local_checks import NEEDLESS_DELAY
 from ..explicit.checks.property_monitors import (
-    BUILT_IN_BITS,
     MINIMALITY_PARTS,
     Properties,
     PropertyMonitor,
@@ -217,16 +216,6 @@ class HistoriesCheck:
         masks = assign_bits(self.properties)
         return {bit: item for item in self.properties for bit in closure.get_violated_bits(masks[property_name(item)])}
 
-    def explain_repeated_delivery(self, closure: BaseClosure) -> str | None:
-        """If Integrity is not checked, explain a violation of it that the closure has and a real run confirms."""
-        bit = BUILT_IN_BITS[INTEGRITY.name]
-        if INTEGRITY.name in self.properties or not closure.get_violated_bits(bit):
-            return None
-        with suppress(MemoryError, Aborted), self.calls.marks_apart():
-            run, _ = confirm_violation(closure, bit, INTEGRITY.name, self._select_confirmation_watch())
-            return run.explanation if run else None
-        return None
-
     def shorten(self, attempt: Attempt, max_states: int) -> bool:
         """Replace counterexamples by shorter ones; return whether all are now known to be shortest."""
         found = attempt.counterexamples
@@ -341,7 +330,6 @@ def explore_histories(
         is_shortest = check.shorten(attempt, shorter_within)
         labels, label_notes = check.count_labels(closure)
         results = tuple(check.decide(p, attempt, counts) if p in checked else NO_FACTS_RESULT for p in properties)
-        repeated_delivery = check.explain_repeated_delivery(closure)
         watch.finished = True
         results, event_counts = counts.weigh_evidence(results, properties)
         complete = closure.complete and all(result.verdict != Verdict.INCOMPLETE or result.empty for result in results)
@@ -375,5 +363,4 @@ def explore_histories(
             judged=event_counts,
             exhaustive=closure.complete,
             refuses_sends=may_have_refused_send(space),
-            repeated_delivery=repeated_delivery,
         )

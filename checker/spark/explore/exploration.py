@@ -26,7 +26,7 @@ from precede.checker.core.trace.values import encode
 from precede.checker.search.explicit.checks.property_monitors import PropertyMonitor, assign_bits
 from precede.checker.search.explicit.decoding import Decoder
 from precede.checker.search.explicit.event_counts import may_have_refused_send, weigh_evidence
-from precede.checker.search.explicit.explore import build_lasso_result, build_property_result, explain_repeated_delivery
+from precede.checker.search.explicit.explore import build_lasso_result, build_property_result
 from precede.checker.search.explicit.searches.fair_cycles import find_lasso
 from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.search.explicit.states.visited import half_of, rehash_states
@@ -233,7 +233,6 @@ def _build_result(
         judged=coverage,
         exhaustive=search.complete,
         refuses_sends=may_have_refused_send(space),
-        repeated_delivery=explain_repeated_delivery(search),
     )
 
 

@@ -288,7 +288,7 @@ SEEK = Format(
         "stopped": (str | None, "what ended the search before every property was violated, or null"),
         "seconds": (float, "time of the search, without shrinking"),
         "exit_code": (int, "12; 11 where only Delivery is violated; 3 where nothing is"),
-        "warnings": (Added[list[str]], "a repeated delivery in one of the runs, if Integrity was not checked"),
+        "warnings": (Added[list[str]], "empty; up to 0.15, a repeated delivery if Integrity was not checked"),
         **POSSIBLE_FIELDS,
         **RESTRICTION_FIELDS,
     },

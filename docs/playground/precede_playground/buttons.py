@@ -97,6 +97,8 @@ def _check_bounds(terminal: Terminal, exercise: Exercise, model: str) -> Answer:
         output = terminal.run(["check", model, *options, "--no-strict", "--open"])
         if output.code != HOLDS:
             return _describe_output(output)
+        if output.result["sending"]["blocked"]:
+            return Answer("open", "Not solved", [output], "The properties hold, but a sender can be blocked for ever.")
         if warnings := output.result["warnings"]:
             summary = warnings[0].partition(": ")[0]
             return Answer("open", "Not solved", [output], f"The properties hold, but with a warning: {summary}.")

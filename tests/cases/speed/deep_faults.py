@@ -5,6 +5,7 @@ from precede.models import Model, Packet, Step
 class Numbered(Model):
     """Right: process 1 broadcasts, and the others deliver in the order of the numbers."""
     direct, load = False, "broadcast"
+    waives = ("SendProgress",)  # only process 1 sends
 
     def start(self, me, processes):
         return {"me": me, "next": 1, "held": {}}

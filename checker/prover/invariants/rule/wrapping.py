@@ -32,7 +32,7 @@ def wrap_model(kind: type[Wrapper], model: Model, *fields: Any) -> Wrapper:
 def with_model(problem: Problem, model: Model, bounds: Bounds) -> Problem:
     """Return the problem for a wrapper of its model, and for other bounds."""
     loaded = replace(problem.calls.loaded, model=model, labels=None, built_in=False, inherited_steps=())
-    return replace(problem, calls=ModelCalls(loaded, bounds), bounds=bounds)
+    return replace(problem, calls=ModelCalls(loaded, bounds), bounds=bounds, checks_senders=False)
 
 
 def build_rule(model: Model, buffer: Field, state: Any, *, must_keep: bool = True) -> RuleModel:

@@ -1,0 +1,72 @@
+"""Integrity and SendProgress count unless they are waived by name, and "holds" names what it has left out."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+import precede
+
+CASES = Path(__file__).parents[1] / "cases" / "verdict"
+
+
+@pytest.fixture(autouse=True)
+def cases(tmp_path, monkeypatch):
+    monkeypatch.chdir(shutil.copytree(CASES, tmp_path / "cases"))
+
+
+def explore(model, **options):
+    return precede.explore(model, out="states", **options)
+
+
+def derive(base, line):
+    Path("mine.py").write_text(f"import slips\n\nclass Mine(slips.{base}):\n    {line}\n")
+    return "mine.py:Mine"
+
+
+def list_violated(result):
+    return [name for name, found in result.properties.items() if found.verdict == "violated"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("job", [precede.check, explore, precede.prove])
+@pytest.mark.parametrize(
+    ("model", "name"),
+    [("slips.py:Blocked", "SendProgress"), ("mute.py:Mute", "SendProgress"), ("slips.py:Twice", "Integrity")],
+)
+def test_a_blocked_sender_or_a_repeated_delivery_is_the_verdict(job, model, name):
+    result = job(model, sends=2)
+    assert (result.exit_code, list_violated(result), result.warnings) == (12, [name], [])
+    assert result.trace.violation.property == name
+
+
+@pytest.mark.slow
+def test_no_theorem_stands_if_a_sender_is_blocked_beyond_the_bound():
+    Path("mute.py").write_text(Path("mute.py").read_text().replace("< 1:", "< 40:"))
+    result = precede.prove("mute.py:Mute")
+    assert (result.exit_code, result.trace.violation.property) == (12, "SendProgress")
+
+
+@pytest.mark.slow
+def test_a_sender_that_only_waits_makes_progress():
+    result = precede.check("slips.py:Acked", sends=3)
+    assert result and result.properties["SendProgress"].verdict == "holds"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("base", "name"), [("Blocked", "SendProgress"), ("Twice", "Integrity")])
+def test_the_verdict_names_a_waived_property(base, name):
+    result = precede.check(derive(base, f"waives = ({name!r},)"), processes=2, sends=2)
+    assert result and f"{name} was not checked" in result.restrictions
+
+
+@pytest.mark.slow
+def test_the_verdict_names_the_defaults_that_claims_or_options_leave_out():
+    assert "Delivery was not checked" in precede.check("slips.py:ExactClaimed", sends=2).restrictions
+    result = precede.check("slips.py:Blocked", sends=2, property="CausalOrder")
+    assert result and "Delivery, Integrity and SendProgress were not checked" in result.restrictions
+
+
+def test_only_integrity_and_send_progress_can_be_waived():
+    with pytest.raises(precede.PrecedeError, match="give one of Integrity, SendProgress"):
+        precede.check(derive("Thrifty", "waives = ('CausalOrder',)"))
