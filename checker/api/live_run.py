@@ -221,7 +221,7 @@ def _list_omissions(model: Model) -> Iterator[str]:
 
     if model.channel == "unordered":
         yield "no link reordered its packets"
-    hooks, _ = find_hooks(model)
+    hooks = find_hooks(model)
     if "optional" in hooks:
         yield "optional steps were not taken"
 

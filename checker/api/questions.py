@@ -133,7 +133,7 @@ def _search(problem: Problem, progress: ProgressLine | None) -> Iterator[Answer]
             continue
         # That no run had a packet, say, leaves a property untested, but it answers a question about packets.
         is_covered = found.verdict == Verdict.HOLDS or (result.complete and found.empty)
-        clauses = [*result.list_recorded(RestrictionKind.COVERAGE), *([found.note] if found.skipped else [])]
+        clauses = result.list_recorded(RestrictionKind.COVERAGE)
         stopped = None if is_covered else explain_incomplete(result)
         yield Answer(found.name, append_restrictions(runs, clauses), stopped=stopped)
 

@@ -96,15 +96,7 @@ class Problem:
     def notes(self) -> tuple[str, ...]:
         """Remarks on the options, to show with the result."""
         calls, bounds = self.calls, self.bounds
-        # `helpers` are methods with the name of an optional hook that are not taken for that hook. That is worth a note
-        # only if the bounds would have had it called.
-        matters = {"optional": True, "recover": bounds.restarts, "peer_crashed": bounds.crashes}
-        notes = [
-            f"precede does not call the method {name}: {why}" for name, why in calls.helpers.items() if matters[name]
-        ]
-        notes += [default.note for default in calls.loaded.check_defaults]
-        if bounds.restarts and not bounds.crashes:
-            notes.append("no process restarts, since none may crash: add --crash 1")
+        notes = [default.note for default in calls.loaded.check_defaults]
         if bounds.channel == "fifo-arrival" and calls.model.direct:
             notes.append("the model has no arrival step of its own, so fifo-arrival is the same as unordered")
         if calls.delivers_atomically:

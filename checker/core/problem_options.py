@@ -181,6 +181,8 @@ def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) 
 
     if options.partial_sends and not options.crashes:
         raise UsageError("--partial-sends lets a crash cut a multicast short: add --crash 1")
+    if options.restarts and not options.crashes:
+        raise UsageError("--restart lets a crashed process come back: add --crash 1")
     readings = (*options.readings, *(default.value for default in defaults if default.flag == "--reading"))
     settings = (*options.settings, *(default.value for default in defaults if default.flag == "--set"))
     functions = [item for item in (*options.properties, *getattr(options, "possible", ())) if callable(item)]

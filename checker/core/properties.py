@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from itertools import count
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 from precede.checker.support.errors import PropertyError, SpecificationError, UsageError
 from precede.models import Model, Packet, Signal
@@ -26,10 +26,8 @@ from .external import NO_FAILURE, Body, ExternalProgram, ProgramState
 from .loading.named_files import run_file
 from .loading.user_code import format_names
 from .property_functions import (
-    SignalHandling,
     guard_function,
     infer_kind,
-    infer_signal_handling,
     unwrap_partial,
     wrap_with_error_checks,
 )
@@ -72,40 +70,13 @@ class UserProperty:
     function: Callable[..., Any] | None = None
     """The unwrapped function, which `precede prove` executes symbolically."""
     covers_signals: bool = False
-    """Whether it is a user's property of packets, which `judge_signal` applies to signals. Precede's own are not."""
-    signal_handling: SignalHandling = SignalHandling.UNKNOWN
-    """What the function's code shows about whether it expects signals."""
+    """Whether it is a user's property of packets, which must hold of signals too. Precede's own need not."""
     is_question: bool = False
     """Whether `judge` is the negation of `function`, so that a violation shows that the function can be true."""
 
-    @property
-    def is_about_messages(self) -> bool:
-        """Whether it reads `packet.message` without a test of the packet's type, so that it says nothing of signals."""
-        return self.signal_handling is SignalHandling.READS_MESSAGE
-
-
-class SignalVerdict(NamedTuple):
-    """What a property of packets says of a signal. `skipped` is the reason why it says nothing, and else empty."""
-
-    is_violated: bool
-    skipped: str = ""
-
-
-def judge_signal(item: UserProperty, values: Mapping[str, Any]) -> SignalVerdict:
-    """Apply a property that `covers_signals` to a signal. `values` has at least the arguments that it needs.
-
-    A signal has no `message`, and often other control information than the packets for which the property was written.
-    So the signal is skipped if the property is about messages, or fails on it. The caller must report that.
-    Raises PropertyError if the failure is the property's own mistake; see `SignalHandling.excuses`.
-    """
-    if item.is_about_messages:
-        return SignalVerdict(False, "it reads packet.message, which a signal lacks")
-    try:
-        return SignalVerdict(not item.judge(**{name: values[name] for name in item.needs}))
-    except PropertyError as error:
-        if not item.signal_handling.excuses(error.__cause__):
-            raise
-        return SignalVerdict(False, f"on a signal, it {error.misbehaviour or error}")
+    def is_false_of(self, values: Mapping[str, Any]) -> bool:
+        """Evaluate the property with those of the arguments `values` that it needs."""
+        return not self.judge(**{name: values[name] for name in self.needs})
 
 
 def property_name(item: str | UserProperty) -> str:
@@ -328,6 +299,4 @@ def _make_user_property(spec: str, name: str, function: Callable[..., Any], path
     kind, needs = infer_kind(spec, function)
     description = " ".join((inspect.getdoc(inner) or "").split("\n\n")[0].split())
     item = UserProperty(spec, kind, needs, guard_function(spec, function), words=description, function=function)
-    if kind != "packet":
-        return item
-    return replace(item, covers_signals=True, signal_handling=infer_signal_handling(inner))
+    return replace(item, covers_signals=kind == "packet")

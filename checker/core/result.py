@@ -157,7 +157,6 @@ class PropertyResult:
     `witness` is the counterexample. `counts` holds named counters (None if the search ended before they were complete).
     `empty` marks a verdict that is incomplete because it would be vacuous (`downgrade_vacuous`). `evaluated` counts
     the instances on which the property was evaluated, such as packets or deliveries; None if they were not counted.
-    `skipped` counts the signals that a property of packets could not be applied to.
     """
 
     name: str
@@ -167,7 +166,6 @@ class PropertyResult:
     note: str = ""
     empty: bool = False
     evaluated: int | None = None
-    skipped: int = 0
     violated_parts: tuple[str, ...] = field(default=(), compare=False)
     """For Minimality, which can be violated in four ways: those that the `note` describes. Not in JSON."""
     restriction: str | None = None
@@ -406,7 +404,7 @@ class Result:
                 "explanation": p.witness.explanation if p.witness else None,
                 "note": p.note or None,
                 "evaluated": p.evaluated,
-                "skipped": p.skipped,
+                "skipped": 0,
             }
             for p in self.properties
         }

@@ -30,16 +30,11 @@ These events are also its instances, unless the engine counts others."""
 
 
 class Evidence(NamedTuple):
-    """The number of instances on which one property was evaluated. If there were none, `reason` and `remedy` say why.
-
-    `skipped` counts the signals that a property of packets could not be applied to, and `why_skipped` explains it.
-    """
+    """The number of instances on which a property was evaluated. If there were none, `reason` and `remedy` say why."""
 
     evaluated: int
     reason: str = ""
     remedy: str = ""
-    skipped: int = 0
-    why_skipped: str = ""
 
 
 def downgrade_vacuous(
@@ -67,7 +62,7 @@ def _find_evidence(item: str | UserProperty, counts: EventCounts, model: Model, 
     elif "deliveries" in item.needs:
         events = counts.deliveries
     elif item.kind == "packet":
-        events = counts.sends if own is None else counts.sends + own.evaluated + own.skipped  # a signal needs no send
+        events = counts.sends if own is None else counts.sends + own.evaluated  # a signal needs no send
     else:
         events = counts.steps  # the initial state alone says nothing of a model
     if events:
@@ -77,19 +72,16 @@ def _find_evidence(item: str | UserProperty, counts: EventCounts, model: Model, 
 
 
 def apply_evidence(result: PropertyResult, evidence: Evidence) -> PropertyResult:
-    """Return a verdict with its counts of instances, after `require_evidence`. Its note says what was skipped."""
+    """Return a verdict with its counts of instances, after `require_evidence`."""
     if result.verdict == Verdict.NOT_APPLICABLE:
         return replace(result, evaluated=0)
     # A counterexample is an instance, even if the search ended before it was counted.
     evaluated = max(evidence.evaluated, 1) if result.verdict == Verdict.VIOLATED else evidence.evaluated
-    result = replace(result, evaluated=evaluated, skipped=evidence.skipped)
+    result = replace(result, evaluated=evaluated)
     checked = require_evidence(result.verdict, evaluated, reason=evidence.reason, remedy=evidence.remedy)
     if checked.note:
         return replace(result, verdict=checked.verdict, note=checked.note, empty=True)
-    if not evidence.skipped:
-        return result
-    signals = "1 signal was" if evidence.skipped == 1 else f"{evidence.skipped:,} signals were"
-    return replace(result, note=f"{signals} skipped: {evidence.why_skipped}")
+    return result
 
 
 def downgrade_single_send(result: Result) -> Result:

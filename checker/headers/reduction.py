@@ -103,7 +103,7 @@ def build_reduced_model(loaded: LoadedModel, headers: Headers, parts: Sequence[P
     if not parts:
         return ReducedModel(loaded, lambda packet: packet)
     original, writer = type(loaded.model), ExpressionWriter(parts)
-    hooks, _ = find_hooks(loaded.model)
+    hooks = find_hooks(loaded.model)
     packet, signal = (writer.reduce(shape, "control", ()) for shape in headers)
     source = "".join(writer.functions) + MODULE.format(packet=packet, signal=signal, hooks=tuple(sorted(hooks)))
     model = copy.copy(loaded.model)

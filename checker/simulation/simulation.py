@@ -305,7 +305,7 @@ def _require_simulable(model: Model, channel: str) -> None:
         raise UsageError(f"{title}: made for rendezvous, and messages with delays cannot be simulated so")
     if model.channel.startswith("fifo") and channel != "fifo":
         raise UsageError(f"{title}: made for fifo channels; give --channel fifo")
-    hooks, *_ = find_hooks(model)
+    hooks = find_hooks(model)
     if "optional" in hooks:
         raise UsageError(f"{type(model).__name__} has optional steps, and a workload does not say when they happen")
 

@@ -93,8 +93,6 @@ class PropertyError(_ShortTraceback, PrecedeError):
     """A property raised, or returned something other than a Boolean, while it was evaluated."""
 
     exit_code = 76
-    misbehaviour: str | None = None
-    """What the property did, without its name, such as "returned an int"; None if the message does not name it."""
 
 
 class SpecificationError(_ShortTraceback, PrecedeError):

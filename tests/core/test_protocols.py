@@ -24,7 +24,7 @@ from precede.checker.core.trace.replay import replay
 from precede.checker.prover.trusted.symexec.translation.model_interface import require_supported_model
 from precede.checker.simulation.simulation import Simulation
 from precede.checker.simulation.workload import Workload, generate_schedule
-from precede.checker.support.errors import ModelError, PrecedeError, UsageError
+from precede.checker.support.errors import ModelError, PrecedeError, SpecificationError, UsageError
 from precede.models import Message, Model, Packet, Signal, Step, parameter
 
 
@@ -214,14 +214,14 @@ def test_a_recovered_buffer_is_delivered_and_message_numbers_go_on():
 
 
 def test_a_method_that_may_be_a_hook_or_a_helper_must_be_declared_under_its_fault():
-    with pytest.raises(UsageError, match=r"--restart: .* hooks = \('recover',\) if it is, or hooks = \(\) if not"):
+    with pytest.raises(UsageError, match=r"`recover` itself.* hooks = \('recover',\) if it is, or hooks = \(\) if not"):
         check(WithHelper, **RESTART)
     assert check(WithHelper, **RESTART | {"restart": 0}).verdict == "holds"
     assert check(type("Undeclared", (WithHelper,), {"hooks": ()}), **RESTART).verdict == "violated"
     assert check(type("Declared", (WithHelper,), {"hooks": ("recover",)}), **RESTART).verdict == "holds"
 
 
-def test_an_unused_method_with_the_name_of_a_hook_and_other_parameters_is_a_usage_error_under_its_fault():
+def test_an_unused_method_with_the_name_of_a_hook_and_other_parameters_is_an_error():
     class Misfit(Logging):
         def recover(self, state, me):
             return state
@@ -230,21 +230,17 @@ def test_an_unused_method_with_the_name_of_a_hook_and_other_parameters_is_a_usag
         def start(self, me, processes):
             return self.recover((), me)
 
-    with pytest.raises(UsageError, match=r"--restart: .* Misfit.recover, since its parameters differ .* hooks = \(\)"):
-        check(Misfit, **RESTART)
-    assert check(Misfit, **RESTART | {"restart": 0}).verdict == "holds"
+    with pytest.raises(SpecificationError, match=r"Misfit.recover, since its parameters differ .* hooks = \(\)"):
+        check(Misfit, processes=2, sends=1)
+    assert check(type("Declared", (Misfit,), {"hooks": ()}), processes=2, sends=2).verdict == "holds"
     assert check(UsesIt, **RESTART).verdict == "violated"
 
 
 def test_other_members_with_the_name_of_a_hook_are_no_hooks():
-    class Helpers:
-        def optional(self, state, flag):
-            return flag
-
-    class Old(BestEffort, Helpers):
+    class Old(BestEffort):
         recover = 3
 
-    assert find_hooks(Old())[0] == frozenset() and Old().optional((), "own") == "own"
+    assert find_hooks(Old()) == frozenset()
 
 
 class MayDeliver(Logging):
@@ -347,7 +343,7 @@ def unchanged(self, state):
     ],
 )
 def test_a_helper_may_be_used_indirectly(members, is_hook):
-    assert bool(find_hooks(type("Old", (BestEffort,), {"optional": unchanged, **members})())[0]) == is_hook
+    assert bool(find_hooks(type("Old", (BestEffort,), {"optional": unchanged, **members})())) == is_hook
 
 
 def test_an_attribute_of_another_object_does_not_make_a_hook_a_helper():
@@ -358,10 +354,4 @@ def test_an_attribute_of_another_object_does_not_make_a_hook_a_helper():
         def receive(self, node, packet):
             node.recover()
 
-    assert find_hooks(New()) == ({"recover"}, {})
-
-
-@pytest.mark.parametrize("crashes", [0, 1])
-def test_restarts_without_crashes_get_a_note(crashes):
-    result = check("null", processes=2, sends=1, restart=1, crash=crashes)
-    assert ("no process restarts, since none may crash: add --crash 1" in result) == (crashes == 0)
+    assert find_hooks(New()) == {"recover"}

@@ -1,4 +1,4 @@
-"""Integrity and SendProgress count unless they are waived by name, and "holds" names what it has left out."""
+"""A violation is never only a warning, and "holds" names what it has left out."""
 
 import shutil
 from pathlib import Path
@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 import precede
+from precede.models import Signal
 
 CASES = Path(__file__).parents[1] / "cases" / "verdict"
 
@@ -70,3 +71,36 @@ def test_the_verdict_names_the_defaults_that_claims_or_options_leave_out():
 def test_only_integrity_and_send_progress_can_be_waived():
     with pytest.raises(precede.PrecedeError, match="give one of Integrity, SendProgress"):
         precede.check(derive("Thrifty", "waives = ('CausalOrder',)"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("model", "options"),
+    [
+        ("slips.py:Sized", {"property": "props.py:ack_is_small"}),
+        ("slips.py:Sized", {"property": "props.py:ack_is_small", "search": "directed"}),
+        ("slips.py:Sized", {"possible": "props.py:is_ack_of_second"}),
+        ("slips.py:Acked", {"possible": "props.py:is_ack"}),
+    ],
+)
+def test_a_property_that_raises_on_a_signal_is_an_error(model, options):
+    with pytest.raises(precede.PrecedeError, match=r"isinstance\(packet, Signal\)") as raised:
+        precede.check(model, sends=2, **options)
+    assert raised.value.exit_code == 76
+
+
+def test_the_advised_test_for_signals_works():
+    def is_early(packet):
+        return isinstance(packet, Signal) or packet.message.number < 3
+
+    assert precede.check("slips.py:Acked", processes=2, sends=2, property=is_early)
+
+
+@pytest.mark.parametrize(
+    ("model", "options", "text", "code"),
+    [("hooks.py:Timeout", {}, r"def optional\(self, state\)", 150), ("clocks.py", {"restart": 1}, "add --crash 1", 2)],
+)
+def test_what_would_have_no_effect_is_refused(model, options, text, code):
+    with pytest.raises(precede.PrecedeError, match=text) as raised:
+        precede.check(model, sends=2, **options)
+    assert raised.value.exit_code == code

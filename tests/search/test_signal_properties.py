@@ -1,4 +1,4 @@
-"""A user's property of packets applies to signals, and the result says which of them it skipped."""
+"""A user's property of packets applies to signals too, and is an error if it raises on one."""
 
 from __future__ import annotations
 
@@ -41,37 +41,21 @@ def reads_message(packet: Any) -> bool:
     return packet.message.number == 1
 
 
-def returns_before_it_reads_message(packet: Any) -> bool:
-    return packet.control is None and packet.message.number == 1
-
-
 def expects_other_control(packet: Any) -> bool:
     return (packet.control or 0) + 1 == 1
 
 
+def asserts_the_type(packet: Any) -> bool:
+    assert isinstance(packet, Packet)
+    return packet.control is None
+
+
 @pytest.mark.every_change
-@pytest.mark.parametrize("engine", ["states", "histories"])
-@pytest.mark.parametrize(
-    ("function", "why"),
-    [
-        (reads_message, "it reads packet.message"),
-        (returns_before_it_reads_message, "it reads packet.message"),
-        (expects_other_control, "on a signal, it raised TypeError"),
-    ],
-)
-def test_a_property_that_was_written_for_messages_skips_signals(function: Any, why: str, engine: str) -> None:
-    found = outcome(MIXED, function, engine=engine)
-    assert (found["verdict"], found["evaluated"], found["skipped"]) == ("holds", 2, 2)
-    assert found["note"].startswith(f"2 signals were skipped: {why}")
-    found = outcome(ONLY_SIGNALS, function, engine=engine)
-    assert (found["verdict"], found["evaluated"], found["skipped"]) == ("incomplete", 0, 2)
-    assert why in found["note"] and "let the property handle a Signal" in found["note"]
-
-
-def test_the_directed_search_counts_the_signals_that_it_skips() -> None:
-    result = check(ONLY_SIGNALS, processes=2, sends=1, property=reads_message, search="directed", runs=5)
-    found = result.as_json()["properties"]["reads_message"]
-    assert (found["evaluated"], found["skipped"]) == (0, 5) and "could not be applied to 5 signals" in str(result)
+@pytest.mark.parametrize("search", SEARCHES, ids=["states", "histories", "directed"])
+@pytest.mark.parametrize("function", [reads_message, expects_other_control, asserts_the_type])
+def test_a_property_that_was_written_for_messages_is_an_error(function: Any, search: dict[str, Any]) -> None:
+    with pytest.raises(PropertyError, match=r"was a signal, which `isinstance\(packet, Signal\)` tells"):
+        outcome(MIXED, function, **search)
 
 
 @pytest.mark.every_change
@@ -99,72 +83,6 @@ def test_an_exception_of_a_property_that_was_written_for_signals_is_an_error(sea
     with pytest.raises(PropertyError, match="raised TypeError") as raised:
         outcome(MIXED, lambda packet: not isinstance(packet, Signal) or packet.control > 0, **search)
     assert len(raised.value.trace.steps) == 1
-
-
-Announcement = Signal
-
-
-def is_signal(packet: Any) -> bool:
-    return isinstance(packet, Signal)
-
-
-def asks_a_helper(packet: Any) -> bool:
-    return not is_signal(packet) and packet.message.number == 1
-
-
-class Wire:
-    is_announcement = staticmethod(is_signal)
-
-
-def asks_a_method(packet: Any) -> bool:
-    return not Wire.is_announcement(packet) and packet.message.number == 1
-
-
-def uses_another_name(packet: Any) -> bool:
-    return not isinstance(packet, Announcement) and packet.message.number == 1
-
-
-def uses_getattr_on_control(packet: Any) -> bool:
-    return getattr(packet.control, "upper", None) is None and packet.message.number == 1
-
-
-def asserts_the_type(packet: Any) -> bool:
-    assert isinstance(packet, Packet)
-    return packet.control is None
-
-
-@pytest.mark.parametrize(
-    ("function", "verdict", "skipped"),
-    [
-        (asks_a_helper, "violated", 0),
-        (asks_a_method, "violated", 0),
-        (uses_another_name, "violated", 0),
-        (uses_getattr_on_control, "holds", 2),
-        (asserts_the_type, "holds", 2),
-    ],
-)
-def test_a_type_test_is_found_behind_other_names(function: Any, verdict: str, skipped: int) -> None:
-    found = outcome(MIXED, function)
-    assert (found["verdict"], found["skipped"]) == (verdict, skipped)
-
-
-def asserts_no_control(packet: Any) -> bool:
-    assert packet.control is None
-    return True
-
-
-@pytest.mark.parametrize(
-    "function",
-    [
-        lambda packet: isinstance(packet, Packet) or packet.control > 0,
-        lambda packet: hasattr(packet, "message") or packet.control > 0,
-        asserts_no_control,
-    ],
-    ids=["isinstance", "hasattr", "assert"],
-)
-def test_a_mistake_in_the_branch_for_signals_or_a_failed_assertion_is_not_skipped(function: Any) -> None:
-    with pytest.raises(PropertyError, match=r"raised (Type|Assertion)Error"):
-        outcome(MIXED, function)
 
 
 class Silent(Model):

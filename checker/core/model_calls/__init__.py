@@ -118,8 +118,7 @@ class ModelCalls(RepeatedCalls):
         self.identity = self._pure.identity
         self._is_plainly_direct = self.model.direct and not self.model.semantic
         self._valid_facts = set()  # this and `_is_plainly_direct` serve `ContractChecker`
-        self.hooks, self.helpers = find_hooks(self.model)
-        """The hooks to call, and for each other method with a hook's name the reason why it is not called."""
+        self.hooks = find_hooks(self.model)
         self.recovers = "recover" in self.hooks and bounds.crashes > 0 and bounds.restarts > 0
         self.detects_crashes = "peer_crashed" in self.hooks and bounds.crashes > 0
         self.forwards = self.recovers and not self.model.direct

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from precede.checker.support.errors import ModelError
-from ..properties import GLOBAL_PROPERTIES, UserProperty, judge_signal, property_name
+from ..properties import GLOBAL_PROPERTIES, UserProperty, property_name
 from ..property_records import DELIVERY, FIFO_ORDER, MINIMALITY, NO_NEEDLESS_DELAY
 from ..result import FaultEvent, JointEvent
 from . import Run, StepTaken
@@ -43,8 +43,6 @@ class Monitor:
         """For each violated user property, the latest arguments for which it returned False."""
         self.evaluated: Counter[str] = Counter()
         """For each user property, how often it has given a verdict."""
-        self.skipped: Counter[str] = Counter()
-        """For each user property of packets, how often it has skipped a signal."""
 
     def wrong_at_start(self, run: Run) -> frozenset[str]:
         """Return the names of the properties that the initial state violates."""
@@ -108,10 +106,8 @@ class Monitor:
             for item in self._user_properties:
                 if not item.covers_signals:
                     continue
-                verdict = judge_signal(item, values)
-                counts = self.skipped if verdict.skipped else self.evaluated
-                counts[item.name] += 1
-                if verdict.is_violated:
+                self.evaluated[item.name] += 1
+                if item.is_false_of(values):
                     self.refused[item.name] = values
                     yield item.name
 

@@ -49,7 +49,6 @@ class ProofFindings:
     proved: list[str] = field(default_factory=list)
     violated: list[str] = field(default_factory=list)
     reasons: dict[str, str] = field(default_factory=dict)  # by property, why its proof failed
-    only_for_copies: list[str] = field(default_factory=list)  # proved properties that cannot be applied to signals
     outside: Unsupported | None = None  # the error for code that cannot be translated
     stopped: str | None = None  # why the attempt ended early
     seconds: float = 0.0
@@ -84,7 +83,6 @@ class ProofFindings:
     # The tests without Z3.
     holds_within_bound: bool = False  # whether model checking found no violation before the proof
     evaluated_within_bound: Counter[str] = field(default_factory=Counter)  # by property, in model checking
-    skipped_within_bound: Counter[str] = field(default_factory=Counter)  # the signals that it could not be applied to
     sending: SendingReport | None = None  # senders that the model blocks
     larger_checks: list[Result] = field(default_factory=list)  # exhaustive searches that found nothing after the proof
     long_runs: LongRuns | None = None
@@ -99,11 +97,6 @@ class ProofFindings:
     def trace_length(self) -> int | None:
         """The steps of the counterexample, if one is recorded."""
         return len(self.trace.steps) if self.trace else None
-
-    @property
-    def skipped(self) -> Counter[str]:
-        """For each property of packets, the signals to which it could not be applied."""
-        return self.skipped_within_bound + (self.long_runs.skipped_signals if self.long_runs else Counter())
 
     @property
     def evaluated(self) -> Counter[str]:

@@ -94,7 +94,7 @@ class Outcome(ProofFindings, JobResult):
                 "verdict": verdict,
                 "reason": self.why_unproved(name),
                 "evaluated": self.evaluated[name],
-                "skipped": self.skipped[name],
+                "skipped": 0,
             }
             for name, verdict in self.verdicts.items()
         }

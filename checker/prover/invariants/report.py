@@ -239,8 +239,6 @@ def _format_choices(outcome: ProofFindings) -> Iterator[str]:
 
 def _format_property_table(outcome: ProofFindings) -> list[Text]:
     reasons = {name: outcome.why_unproved(name) for name in outcome.names if name not in outcome.violated}
-    for name in outcome.only_for_copies:
-        reasons[name] = "of packets; signals are skipped, as it cannot be applied to them"
     return format_table([name, verdict, reasons.get(name) or ""] for name, verdict in outcome.verdicts.items())
 
 

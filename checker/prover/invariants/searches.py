@@ -110,7 +110,6 @@ class Searches:
         outcome.unchecked = [name for name in result.list_defaults() if all(p.name != name for p in result.properties)]
         for checked in result.properties:
             outcome.evaluated_within_bound[checked.name] = checked.evaluated or 0
-            outcome.skipped_within_bound[checked.name] = checked.skipped
         if result.verdict == Verdict.VIOLATED:
             self._record_violations(bounded)
         elif result.verdict == Verdict.HOLDS:

@@ -301,7 +301,7 @@ class _ProofAttempt:
             if not (strategy := next(strategies, None)):
                 break
             # Each further strategy fills in an outcome of its own, which replaces the present one if it says more.
-            other = replace(initial, reasons={}, uses={}, only_for_copies=[])
+            other = replace(initial, reasons={}, uses={})
             StrategyTrial(self.searches.redirect(other), self.hints).run(strategy)
             says_more = outcome.outside or other.violated or len(other.proved) > len(outcome.proved)
             if says_more and not other.outside:

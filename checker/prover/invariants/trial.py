@@ -37,7 +37,7 @@ from ..trusted.symexec.errors import Unsupported
 from ..trusted.symexec.translation.handlers import SymbolicProtocol
 from ..trusted.symexec.translation.model_interface import CONTROL, STATE
 from ..trusted.theories.theory import Condition, Conjunct
-from ..trusted.verdict import SignalCoverage, check_signals
+from ..trusted.theories.user_properties import holds_of_all_signals
 from .base.houdini import Budget
 from .base.interpretations import CopyWithPast, StateWithPast
 from .base.sampling import Samples
@@ -209,18 +209,14 @@ class StrategyTrial:
     def _withdraw_if_about_signals(self, strategy: Strategy[Any]) -> None:
         """Leave open a property of packets that says something of signals: the induction covers only copies."""
         outcome, protocol = self.outcome, strategy.encoding
-        if outcome.long_runs is None or not isinstance(protocol, SymbolicProtocol) or not protocol.signals:
+        if not isinstance(protocol, SymbolicProtocol) or not protocol.signals:
             return
         for item in self.problem.properties:
             if isinstance(item, str) or not item.covers_signals or item.name not in outcome.proved:
                 continue
-            # A property that raised an exception on every signal of the runs was evidently written for copies only.
-            always_raised = bool(outcome.skipped[item.name]) and not outcome.long_runs.judged_signals[item.name]
             with defer_signals():
-                coverage = check_signals(item, self.problem.calls.loaded.model, protocol, always_raised)
-            if coverage is SignalCoverage.ONLY_COPIES:
-                outcome.only_for_copies.append(item.name)
-            elif coverage is SignalCoverage.OPEN:
+                is_proved = holds_of_all_signals(item, self.problem.calls.loaded.model, protocol)
+            if not is_proved:
                 outcome.proved.remove(item.name)
                 outcome.reasons[item.name] = NOT_FOR_SIGNALS
 

@@ -134,8 +134,6 @@ class _BudgetedRun:
         result.runs.append(self._measure()._replace(violated=violated))
         result.refuses_sends |= run.has_refused_send
         result.evaluated.update(run.monitor.evaluated)
-        result.judged_signals.update(run.monitor.judged_signals)
-        result.skipped_signals.update(run.monitor.skipped_signals)
         return violated
 
     def _send_and_drain(self) -> None:

@@ -16,7 +16,7 @@ from operator import or_
 from typing import Any
 
 from precede.checker.core.causal_past import LocalEvent, MessageId, Past, Sent, required_on_copy
-from precede.checker.core.properties import UserProperty, judge_signal, property_name
+from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import (
     AGREEMENT,
     CAUSAL_ORDER,
@@ -140,8 +140,6 @@ class Monitor:
         self._next_sample = 0.0  # the meter's total from which on the sampled properties are checked again
         # Statistics, by property.
         self.evaluated = dict.fromkeys(map(property_name, properties), 0)  # the cases that could have violated it
-        self.judged_signals = Counter[str]()  # the signals to which it could be applied
-        self.skipped_signals = Counter[str]()  # the other signals
         self._counted_copies = Counter[str]()  # for Delivery and Agreement, the copies that their last check covered
 
     def list_undelivered(self) -> list[Mask]:
@@ -337,13 +335,8 @@ class Monitor:
                     self._check_signal(item, signal)
 
     def _check_signal(self, item: UserProperty, signal: Signal) -> None:
-        verdict = judge_signal(item, {"model": self._model, "packet": signal, "past": self._at[signal.sender].past})
-        if verdict.skipped:
-            self.skipped_signals[item.name] += 1
-            return
-        self.judged_signals[item.name] += 1
         self.evaluated[item.name] += 1
-        if verdict.is_violated:
+        if item.is_false_of({"model": self._model, "packet": signal, "past": self._at[signal.sender].past}):
             explanation = f"{item.name} is false of a signal from {signal.sender} to {signal.to}"
             raise Violation(item, explanation, signal.sender)
 

@@ -55,9 +55,6 @@ class LongRuns:
     violations: dict[str, Violation] = field(default_factory=dict)  # all of them, by property
     lesser: list[tuple[Violation, Schedule]] = field(default_factory=list)  # the others, with the events of their runs
     evaluated: Counter[str] = field(default_factory=Counter)  # by property, the cases that could have violated it
-    judged_signals: Counter[str] = field(default_factory=Counter)
-    skipped_signals: Counter[str] = field(default_factory=Counter)
-    """By property of packets, on how many signals it gave an answer, and on how many it could not be evaluated."""
     refuses_sends: bool = False
     """Whether the model refused a send in some run, if only for a while."""
 

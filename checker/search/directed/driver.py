@@ -156,7 +156,7 @@ class SeekResult(JobResult):
 
     def _property_json(self, name: str) -> dict[str, Any]:
         violation = self.violations.get(name)
-        counts = {"evaluated": self.statistics.evaluated[name], "skipped": self.statistics.skipped[name]}
+        counts = {"evaluated": self.statistics.evaluated[name], "skipped": 0}
         if violation is None:
             nothing = dict.fromkeys(("run", "seconds", "found_length", "trace_length", "bounds", "explanation"))
             return {"verdict": Verdict.INCOMPLETE, **nothing, **counts}
@@ -205,8 +205,6 @@ def format_report(result: SeekResult) -> Iterator[str]:
             rows.append([name, "violated", f"{violation.discovery.run:,}", length, size])
     yield from (line.plain for line in format_table(rows, right=(2, 3)))
     for name in result.properties:
-        if stats.skipped[name]:
-            yield f"  {name}: it could not be applied to {counted(stats.skipped[name], 'signal')}"
         if is_exercised and not stats.evaluated[name] and name not in result.violations:
             yield f"  {name}: nothing was checked, since no run had an instance of it"
     yield ""

@@ -133,6 +133,4 @@ def _leave_open(search: GuidedSearch, name: str) -> PropertyResult:
         return NO_FACTS_RESULT
     stats = search.statistics
     counts: dict[str, int | None] = dict.fromkeys(MINIMALITY_PARTS if name == MINIMALITY.name else ())
-    return PropertyResult(
-        name, Verdict.INCOMPLETE, counts=counts, evaluated=stats.evaluated[name], skipped=stats.skipped[name]
-    )
+    return PropertyResult(name, Verdict.INCOMPLETE, counts=counts, evaluated=stats.evaluated[name])

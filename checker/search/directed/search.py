@@ -66,8 +66,6 @@ class SearchStatistics:
     found: dict[str, Discovery] = field(default_factory=dict)
     evaluated: Counter[str] = field(default_factory=Counter)
     """For each property, its instances in the runs up to its first violation. Repeated ones count each time."""
-    skipped: Counter[str] = field(default_factory=Counter)
-    """For each property of packets, the signals in those runs to which it could not be applied."""
 
 
 class GuidedSearch:
@@ -242,6 +240,5 @@ class GuidedSearch:
         stats.depth = max(stats.depth, events.steps)
         stats.most_sends = max(stats.most_sends, events.sends)
         stats.evaluated += monitor.evaluated
-        stats.skipped += monitor.skipped
         for name in monitor.names & REQUIRED_EVENTS.keys():
             stats.evaluated[name] += getattr(events, REQUIRED_EVENTS[name])

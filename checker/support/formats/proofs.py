@@ -220,7 +220,7 @@ THEOREM = Format(
             Added[int],
             "instances that could have violated it, within the bounds and in the long runs",
         ),
-        "properties.*.skipped": (Added[int], "signals in those runs that a property of packets was not applied to"),
+        "properties.*.skipped": (Added[int], "0; up to 0.15, the signals that a property of packets has skipped"),
         "invariant": (list, "the conjuncts on which the proved properties rest"),
         "invariant[].about": (
             str,

@@ -94,7 +94,7 @@ RESULT = Format(
             Added[int | None],
             "instances on which it was evaluated, such as packets; null if not counted",
         ),
-        "properties.*.skipped": (Added[int], "signals to which a property of packets could not be applied"),
+        "properties.*.skipped": (Added[int], "0; up to 0.15, the signals that a property of packets has skipped"),
         "distinct_states": (int | None, "global states"),
         "transitions": (int | None, "steps between them"),
         "depth": (int | None, "steps to the farthest state"),
@@ -282,7 +282,7 @@ SEEK = Format(
         ),
         "properties.*.skipped": (
             Added[int],
-            "signals in those runs to which a property of packets could not be applied",
+            "0; up to 0.15, the signals that a property of packets has skipped",
         ),
         "verdict": (Literal["violated", "incomplete"], "violated or incomplete"),
         "stopped": (str | None, "what ended the search before every property was violated, or null"),

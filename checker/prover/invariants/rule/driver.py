@@ -67,7 +67,7 @@ def prove_rule(
 
 def _may_have_rule(outcome: Outcome) -> bool:
     model = outcome.question.calls.model
-    has_other_steps = any(overrides(model, name) for name in ("internal", "signal", "joint")) or find_hooks(model)[0]
+    has_other_steps = any(overrides(model, name) for name in ("internal", "signal", "joint")) or find_hooks(model)
     return not (model.direct or model.semantic or has_other_steps) and bool(_list_properties(outcome.question))
 
 

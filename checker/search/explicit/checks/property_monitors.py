@@ -18,11 +18,9 @@ import numpy as np
 
 from precede.checker.core.properties import (
     GLOBAL_PROPERTIES,
-    SignalVerdict,
     UserProperty,
     depends_on_delivery_order,
     is_global,
-    judge_signal,
     property_name,
 )
 from precede.checker.core.property_records import (
@@ -50,7 +48,6 @@ Arguments = dict[str, Any]
 
 NO_STEP = Evidence(0, "no single process ever took a step", "for joint steps and faults, use a property of states")
 NO_PACKET = Evidence(0, "no packet was ever transmitted", "let a step transmit a Packet")
-SIGNAL_REMEDY = "let the property handle a Signal, which has `sender`, `to` and `control`"
 
 
 MINIMALITY_PARTS = {
@@ -94,14 +91,14 @@ class PropertyGroup:
 
 @dataclass
 class SignalChecks:
-    """A user's property of packets with what it says of each signal.
+    """A user's property of packets with whether each signal violates it.
 
     `verdicts` is keyed by the signal's packet number and its sender's causal past; 0 if the property reads no past.
     """
 
     item: UserProperty
     bit: int
-    verdicts: dict[tuple[int, int], SignalVerdict] = field(default_factory=dict)
+    verdicts: dict[tuple[int, int], bool] = field(default_factory=dict)
 
 
 class PropertyMonitor:
@@ -191,11 +188,11 @@ class PropertyMonitor:
                     "past": self.decoder.decode_past(past) if reads_past else None,
                 }
                 try:
-                    checks.verdicts[packet, past] = judge_signal(checks.item, values)
+                    checks.verdicts[packet, past] = checks.item.is_false_of(values)
                 except PropertyError as error:
                     space.model.defer(error)
                     return FAILED
-            if checks.verdicts[packet, past].is_violated:
+            if checks.verdicts[packet, past]:
                 flags |= checks.bit
         return flags
 
@@ -222,13 +219,8 @@ class PropertyMonitor:
     def _count_packets_and_signals(self, item: UserProperty, packets: int) -> Evidence:
         """Return the evidence for a property that was evaluated on so many `packets`, and perhaps on signals."""
         checked = self._signal_checks[item.name].verdicts if item.covers_signals else {}
-        verdicts = [verdict for (packet, _), verdict in checked.items() if self.space.packets.reached[packet]]
-        reasons = [verdict.skipped for verdict in verdicts if verdict.skipped]
-        evaluated = packets + len(verdicts) - len(reasons)
-        if not reasons:
-            return NO_PACKET._replace(evaluated=evaluated)
-        reason = f"only signals were transmitted, and the property skipped them all ({reasons[0]})"
-        return Evidence(evaluated, reason, SIGNAL_REMEDY, len(reasons), reasons[0])
+        signals = sum(1 for packet, _ in checked if self.space.packets.reached[packet])
+        return NO_PACKET._replace(evaluated=packets + signals)
 
     def check_new_objects(self) -> None:
         """Check the local states and packets that are new since the last call."""

@@ -129,7 +129,7 @@ class _Inference:
             self._translate_handler("signal", Type("record", (INT, INT, self.signal), Signal, Signal._fields))
         if _defines(self.model, "internal"):
             self._translate_handler("internal")
-        if "optional" in find_hooks(self.model)[0]:
+        if "optional" in find_hooks(self.model):
             self._translate_handler("optional")
 
     def _translate_handler(self, method: str, *event: Type) -> None:

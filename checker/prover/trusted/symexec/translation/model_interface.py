@@ -66,7 +66,7 @@ def require_supported_model(model: Model) -> None:
         for kind in (Message, Packet, Signal):  # the methods get these without calling their classes
             is_struct(kind)
     # `hooks` has the names of the further methods that the model defines, such as those for crashes.
-    hooks, _ = find_hooks(model)
+    hooks = find_hooks(model)
     has_internal = overrides(model, "internal")
     for applies, name, what in (
         (model.semantic and not model.direct, "receive", "the model has a semantic order and is not direct"),
