@@ -142,7 +142,7 @@ def explore(
     lose: int = 0,
     crash: int = 0,
     restart: int = 0,
-    partial_sends: bool = False,
+    partial_sends: bool | None = None,
     set: Mapping[str, Any] | Iterable[str] | str = (),
     reading: Iterable[str] | str = (),
     property: Iterable[Property] | Property = (),

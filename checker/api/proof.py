@@ -53,7 +53,7 @@ class ProveOptions:
         help="Prove for any number of crashes. N, 1 if left out, bounds only the runs that are explored first.",
         metavar="[N]",
     )
-    partial_sends: bool = option_like(ProblemOptions, "partial_sends")
+    partial_sends: bool | None = option_like(ProblemOptions, "partial_sends")
     properties: tuple[Property, ...] = option_like(
         ProblemOptions,
         "properties",
@@ -162,7 +162,9 @@ def _list_model_flags(options: ProveOptions) -> list[str]:
     values += [("--reading", reading) for reading in options.readings]
     values += [("--set", setting) for setting in options.settings]
     flags = [word for flag, value in values if value for word in (flag, str(value))]
-    return [*flags, "--partial-sends"] if options.partial_sends else flags
+    if options.partial_sends is not None:
+        flags.append("--partial-sends" if options.partial_sends else "--no-partial-sends")
+    return flags
 
 
 def save_conditions(outcome: Outcome, folder: str | Path) -> int:
@@ -224,7 +226,7 @@ def prove(
     trace: str | Path | None = None,
     smt2: str | Path | None = None,
     crash: int = 0,
-    partial_sends: bool = False,
+    partial_sends: bool | None = None,
     formulas: bool = False,
     verbose: bool = False,
     rule: bool = False,

@@ -21,7 +21,7 @@ from .bounds import BOUND_FLAGS, CHANNELS, DESTS, SELF_ADDRESSING_MODES, Bounds,
 from .check_defaults import CheckDefault, find_default_reading, find_default_setting
 from .loading.model_options import parse_process_sets
 from .problem import DEFAULT_PROCESSES, DEFAULT_SENDS, Problem
-from .property_records import MINIMALITY, OWN_DEFAULT_SENDS, SEND_PROGRESS, find_own_bounds
+from .property_records import AGREEMENT, MINIMALITY, OWN_DEFAULT_SENDS, SEND_PROGRESS, find_own_bounds
 
 if TYPE_CHECKING:
     from .properties import UserProperty
@@ -81,7 +81,9 @@ class ProblemOptions:
         "N",
         keyword="restart",
     )
-    partial_sends: bool = _fault_option(False, "Let a crash cut a multicast short.")
+    partial_sends: bool | None = _fault_option(
+        None, "Let a crash cut a multicast short.  [default: with --crash, if Agreement is checked]"
+    )
     settings: tuple[str, ...] = _model_option(
         (),
         "A parameter of the model, such as K=5 (see `precede list MODEL`); may be repeated.",
@@ -160,9 +162,9 @@ def build_problem(
     readings: Sequence[str] = (),
     properties: Sequence[str | Callable[..., bool]] = (),
     scenario: Path | None = None,
-    partial_sends: bool = False,
+    partial_sends: bool | None = False,
 ) -> Problem:
-    """Build the problem that these fields of `ProblemOptions` describe; omitted ones get their defaults.
+    """Build the problem that these fields of `ProblemOptions` describe; by default, sends are atomic.
 
     A model may also be a class or an instance, and a property a function. A scenario fixes the processes and messages.
     Raises UsageError, ConfigurationError, SpecificationError or EnvironmentProblem.
@@ -276,5 +278,8 @@ def _choose_bounds(options: ProblemOptions, model: Model, properties: tuple[str 
     given = {name: value for name, value in values.items() if value is not None}
     # The option `groups` is text, and the field of `Bounds` has sets.
     given["groups"] = parse_process_sets(options.groups, f"--groups {options.groups}") if options.groups else ()
-    given |= {name: bool(getattr(options, name)) for name in BOUND_FLAGS}
+    # Atomic sends give Agreement to any algorithm that delivers what it receives.
+    is_atomic = (options.channel or model.channel) == "rendezvous"
+    defaults["partial_sends"] = AGREEMENT.name in properties and bool(options.crashes) and not is_atomic
+    given |= {name: bool(given[name]) for name in BOUND_FLAGS if name in given}
     return Bounds(**defaults | given)

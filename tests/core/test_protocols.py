@@ -124,7 +124,7 @@ def test_an_exploration_that_needs_batches_resumes(tmp_path):
 
 
 def test_only_partial_sends_break_best_effort_broadcast():
-    atomic = check(BestEffort, sends=1, crash=1)
+    atomic = check(BestEffort, sends=1, crash=1, partial_sends=False)
     assert atomic.verdict == "holds" and "sends are atomic" in " ".join(str(atomic).split())
     trace = check(BestEffort, sends=1, crash=1, partial_sends=True, property="Agreement").trace
     assert [step.kind for step in trace.steps] == ["send", "crash", "receive"] and len(trace.steps[1].cut) == 1

@@ -41,8 +41,13 @@ def test_a_broadcast_survives_a_crash_within_a_send(name, states):
         ("no-waiting", "NW-1b", {"property": ["CausalOrder", "FifoOrder"]}, {"CausalOrder": 4}),
         ("eager-relay", "ER-1b", CRASH | {"sends": 1}, {"Delivery": 4, "Agreement": 4}),
         ("majority-echo", "ME-1b", CRASH | {"sends": 1, "self": "at-send"}, {"Agreement": 2}),
-        ("majority-echo", "ME-1c", {"sends": 1, "crash": 1}, {"Delivery": 3}),
-        ("majority-echo", "ME-1a", {"sends": 1, "crash": 2, "self": "network"}, {"Delivery": 4}),
+        ("majority-echo", "ME-1c", {"sends": 1, "crash": 1, "partial_sends": False}, {"Delivery": 3}),
+        (
+            "majority-echo",
+            "ME-1a",
+            {"sends": 1, "crash": 2, "partial_sends": False, "self": "network"},
+            {"Delivery": 4},
+        ),
     ],
 )
 def test_each_mistake_has_its_shortest_counterexample(name, reading, options, violations):

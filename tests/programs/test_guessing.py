@@ -157,5 +157,6 @@ def test_a_sample_of_the_sequences_does_not_make_a_guess_hold(monkeypatch):
 
 
 def test_agreement_says_that_it_has_left_out_the_senders_own_deliveries():
-    result = check(program=echoing("hasty"), processes=2, sends=1, crash=1, property="Agreement").result
+    options = {"processes": 2, "sends": 1, "crash": 1, "partial_sends": False}
+    result = check(program=echoing("hasty"), property="Agreement", **options).result
     assert result.verdict == "holds" and "own messages were left out" in " ".join(result.notes)

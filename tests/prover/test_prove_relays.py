@@ -167,7 +167,7 @@ def test_a_direct_model_delivers_only_if_sends_are_atomic():
 def test_agreement_is_not_proved_of_a_model_that_waits_for_signals():
     """There is nothing to refute: the theory has no conditions for Agreement."""
     properties = ["CausalOrder", "Agreement"]
-    found = prove("serialised-broadcast", crash=1, property=properties, sends=2, seeds=1).result
+    found = prove("serialised-broadcast", crash=1, partial_sends=False, property=properties, sends=2, seeds=1).result
     assert found.verdicts == {"CausalOrder": "proved", "Agreement": "open"}
     assert found.reasons["Agreement"].endswith("does not wait for signals")
 

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 import precede
+from precede.checker.cli import run
 from precede.models import Signal
 
 CASES = Path(__file__).parents[1] / "cases" / "verdict"
@@ -104,3 +105,10 @@ def test_what_would_have_no_effect_is_refused(model, options, text, code):
     with pytest.raises(precede.PrecedeError, match=text) as raised:
         precede.check(model, sends=2, **options)
     assert raised.value.exit_code == code
+
+
+@pytest.mark.slow
+def test_agreement_under_crashes_is_checked_with_partial_sends():
+    arguments = ["check", "reliable.py", "--sends", "1", "--processes", "3", "--crash", "1", "--set", "bug=1"]
+    assert run(arguments) == 12
+    assert run([*arguments, "--no-partial-sends"]) == 0

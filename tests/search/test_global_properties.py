@@ -57,7 +57,7 @@ def test_a_lost_copy_violates_agreement(search):
 def test_agreement_asks_less_than_delivery_and_nothing_of_crashed_processes():
     result = check("rst", sends=2, dests="unicast", lose=1, property=["Agreement", "Delivery"])
     assert [found.verdict for found in result.properties.values()] == ["holds", "violated"]
-    assert check("bss", sends=2, crash=1, property="Agreement").holds
+    assert check("bss", sends=2, crash=1, partial_sends=False, property="Agreement").holds
 
 
 @pytest.mark.every_change

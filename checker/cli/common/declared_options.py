@@ -77,8 +77,8 @@ def declared_option(options_type: type, name: str, **changes: Any) -> Callable[[
     flag = changes.pop("flag", flag_of(options_type, name))
     if field.default is False:
         settings["is_flag"] = True
-    elif field.default is True:
-        flag, settings["default"] = f"{flag}/--no-{flag.removeprefix('--')}", True
+    elif field.default is True or field.type == "bool | None":  # for None, the job chooses
+        flag, settings["default"] = f"{flag}/--no-{flag.removeprefix('--')}", field.default
     elif field.default == ():
         settings["multiple"] = True
     elif field.default is MISSING:
