@@ -21,7 +21,7 @@ from precede.checker.core.loading.prints import show_all_prints
 from precede.checker.core.problem import DEFAULT_SENDS, Problem
 from precede.checker.core.problem_options import Property, add_implied_properties, watch_inherited_steps
 from precede.checker.core.properties import property_name
-from precede.checker.core.property_records import MINIMALITY
+from precede.checker.core.property_records import INTEGRITY, MINIMALITY
 from precede.checker.core.report_limit import limit_report
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.clock import search_time
@@ -75,9 +75,19 @@ def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Jo
             )
         else:
             report = run(options, problem, progress)
+        if _needs_own_copies(options, problem, report):
+            return run_check(replace(options, self_addressed="at-send"), progress)
         if options.program is not None:
             _ = report.trace  # recording it may need the program, which ends with this block
         return report
+
+
+def _needs_own_copies(options: CheckOptions, problem: Problem, report: JobResult) -> bool:
+    """Return whether a program has violated Integrity with a message of its own, which the bounds leave out."""
+    program = options.program_model
+    if program is None or options.self_addressed or options.scenario or INTEGRITY.name not in problem.properties:
+        return False
+    return report.verdict == Verdict.INCOMPLETE and program.repeats_own_delivery()
 
 
 def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> JobResult:

@@ -167,6 +167,16 @@ class Program(ExternalProgram):
         if control.RANDOM in remarks:
             yield "only one seed of random numbers was tried"
 
+    def repeats_own_delivery(self) -> bool:
+        """Return whether a process has delivered one of its own messages twice. No engine sees that without --self."""
+
+        def is_repeated(node: Node) -> bool:
+            own = [id for each in node.ancestors() for id in each.reply.delivered if id[0] == node.me]
+            return len(set(own)) < len(own)
+
+        nodes = map(node_of, self.answers.steps.values())
+        return any(is_repeated(node) for node in nodes if any(id[0] == node.me for id in node.reply.delivered))
+
     def list_timing_doubts(self) -> list[str]:
         """Return the reasons why the program might still act in a run that seems to be stuck."""
         remarks = self.answers.remarks

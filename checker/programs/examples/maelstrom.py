@@ -24,6 +24,8 @@ from contextlib import suppress
 
 BASE = 1000  # Maelstrom's messages are numbers: "2.1" is 2001
 NOT_SUPPORTED = 10  # Maelstrom's error code
+TRY_AGAIN = (0, 11)  # its codes for a timeout, and for "temporarily unavailable"
+MAX_TRIES = 3  # how often a request is made in one step, if the node answers with one of these
 MAX_WAITS = 50  # how often time may pass until the node answers a client
 START_SECONDS, QUIET_SECONDS = 4, 0.02  # without a host: the wait for an answer, and for more output after it
 LONE_NODE = {"msg_id": 1, "node_id": "n0", "node_ids": ["n0"]}  # makes the first command an `init` for a hostless node
@@ -182,6 +184,11 @@ def build_topology(kind, nodes):
     return {one: [other for j, other in enumerate(nodes) if are_linked(i, j)] for i, one in enumerate(nodes)}
 
 
+def require_ok(request, reply):
+    if reply.get("type") != f"{request}_ok":
+        raise Failure(f"the node answered `{request}` with {json.dumps(reply)[:100]}, whose type is not {request}_ok")
+
+
 def name_of(value):
     return f"{value // BASE}.{value % BASE}"
 
@@ -193,14 +200,15 @@ class Run:
         self.node, self.me, self.nodes = node, f"n{me - 1}", [f"n{p}" for p in range(processes)]
         self.packets = []  # the messages to other nodes that precede has not been told yet
         self.replies, self.requests = {}, 0  # the unread replies to the client by request number; the last number
+        self.broadcasts = {}  # the values of the broadcasts that have no reply yet, by request number
         self.partial = ""  # the node's output after its last line break
         self.delivered, self.has_answered_read = set(), False  # the values in its last answer to `read`
         self.remarks = {"watches-repeats"}
 
     def start(self, topology):
-        self.call(type="init", node_id=self.me, node_ids=self.nodes)
+        require_ok("init", self.call(type="init", node_id=self.me, node_ids=self.nodes))
         try:
-            self.call(type="topology", topology=build_topology(topology, self.nodes))
+            require_ok("topology", self.call(type="topology", topology=build_topology(topology, self.nodes)))
         except Failure as failure:  # it has answered `init`, so it does speak Maelstrom's protocol
             reason = failure.reason if isinstance(failure, OtherWorkload) else failure
             raise OtherWorkload(f"at `topology`, {reason}") from None
@@ -214,6 +222,8 @@ class Run:
                 to, body = message["dest"], {**message["body"]}
             except (ValueError, KeyError, TypeError):
                 raise Failure(f"the node printed '{line[:100]}', which is no message of Maelstrom") from None
+            if message.get("src") not in self.nodes:
+                raise Failure(f"the node printed '{line[:100]}', whose \"src\" is no node")
             if to in self.nodes:
                 self.packets.append({"to": self.nodes.index(to) + 1, "body": body})
             elif to in ("seq-kv", "lin-kv", "lww-kv", "lin-tso"):
@@ -222,7 +232,7 @@ class Run:
                 raise Failure(f"the node wrote to {to}, which is no node")
             elif body.get("type") == "error" and body.get("code") == NOT_SUPPORTED:
                 raise OtherWorkload(f"it answered with error 10, not supported: {body.get('text')}")
-            elif body.get("type") == "error":
+            elif body.get("type") == "error" and body.get("code") not in TRY_AGAIN:
                 raise Failure(f"the node answered a client with error {body.get('code')}: {body.get('text')}")
             else:
                 self.replies[str(body.get("in_reply_to"))] = body
@@ -247,6 +257,21 @@ class Run:
             hint = "; is it flushed?" if body["type"] == "init" else ""
         raise Failure(f"the node did not answer `{body['type']}`{hint}")
 
+    def broadcast(self, value):
+        self.broadcasts[str(self.requests + 1)] = value
+        self.remarks.add("broadcast")
+        self.request(type="broadcast", message=value)
+
+    def settle_broadcasts(self):
+        """Take the replies to broadcasts, which may come many steps later, and repeat those that were refused."""
+        for number in sorted(self.broadcasts.keys() & self.replies.keys()):
+            value, reply = self.broadcasts.pop(number), self.replies.pop(number)
+            if reply.get("type") == "error":
+                self.broadcast(value)
+            else:
+                require_ok("broadcast", reply)
+                self.remarks.add("acknowledged")
+
     def step(self, event):
         """Give the node one of precede's inputs, and return the answer."""
         try:
@@ -261,7 +286,7 @@ class Run:
         is_idle = False
         if event["type"] == "send":
             sender, number = map(int, event["message"].split("."))
-            self.request(type="broadcast", message=sender * BASE + number)
+            self.broadcast(sender * BASE + number)
         elif event["type"] == "receive":
             self.give(self.nodes[event["from"] - 1], event["body"])
         else:
@@ -269,6 +294,8 @@ class Run:
                 if not self.packets and not is_idle:
                     self.collect(self.node.wait())
                     is_idle = not self.node.timer
+        for _ in range(MAX_TRIES):
+            self.settle_broadcasts()
         values = self.read_values()
         new, self.delivered = values - self.delivered, values
         packets, self.packets = sorted(self.packets, key=lambda packet: packet["to"]), []
@@ -280,9 +307,13 @@ class Run:
 
     def read_values(self):
         """Return the node's answer to `read`. It must list only values that were broadcast, and all earlier ones."""
-        reply = self.call(type="read")
+        replies = (self.call(type="read") for _ in range(MAX_TRIES))
+        reply = next((reply for reply in replies if reply.get("type") != "error"), None)
+        if reply is None:  # it may answer after a later input
+            return self.delivered
         if "messages" not in reply and ("value" in reply or reply.get("type") != "read_ok"):
             raise OtherWorkload(f'its `read` gave {json.dumps(reply)[:100]}, without "messages"')
+        require_ok("read", reply)
         values, self.has_answered_read = reply.get("messages") or [], True
         if not isinstance(values, list):
             raise Failure(f"the node's `read` gave {json.dumps(values)[:100]}, which is no list")

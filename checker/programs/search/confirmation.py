@@ -38,6 +38,7 @@ UNCONTROLLED_WARNING = (
 )
 OWN_CLOCK_WARNING = "only the time in the program's inputs was controlled, not its own clock"
 RANDOM_NOTE = "the program's random numbers came from one fixed seed for each process; other values were not tried"
+OWN_REPETITION = "a process delivers its own message twice, which only a check with --self at-send can show"
 RESTART_WARNING = "after a restart the program gets the same times and random numbers as before, so its ids may repeat"
 
 
@@ -104,7 +105,11 @@ def _qualify_by_control(result: Result, problem: Problem, program: Program) -> R
         warnings.append(OWN_CLOCK_WARNING if control.CLOCK in remarks else UNCONTROLLED_WARNING)
     if result.bounds.restarts and remarks & {control.CLOCK, control.RANDOM}:
         warnings.append(RESTART_WARNING)
-    uncontrolled = "; ".join(control.select_remarks(remarks, control.INCOMPLETE))
+    doubts = list(control.select_remarks(remarks, control.INCOMPLETE))
+    if control.BROADCAST in remarks and control.ACKNOWLEDGED not in remarks:
+        doubts.append(control.NEVER_ACKNOWLEDGED)
+    uncontrolled = "; ".join(doubts)
+    hides_repetition = result.bounds.self_addressed == "forbidden" and program.repeats_own_delivery()
     of_quiescence = {property_name(item) for item in problem.properties if depends_on_quiescence(item)}
 
     def qualify(found: PropertyResult) -> PropertyResult:
@@ -114,6 +119,8 @@ def _qualify_by_control(result: Result, problem: Problem, program: Program) -> R
             return PropertyResult(found.name, Verdict.INCOMPLETE, note=reason, empty=True, evaluated=found.evaluated)
         if found.name == INTEGRITY.name and found.verdict == Verdict.HOLDS and control.DROPPED_REPEAT in remarks:
             return replace(found, verdict=Verdict.NOT_APPLICABLE, note=control.DROPPED_REPEATS)
+        if found.name == INTEGRITY.name and found.verdict == Verdict.HOLDS and hides_repetition:
+            return replace(found, verdict=Verdict.INCOMPLETE, note=OWN_REPETITION, empty=True)
         return found
 
     return replace(result, properties=tuple(map(qualify, result.properties)), recorded_warnings=tuple(warnings))

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from precede.checker.core.external import NO_FAILURE
-from precede.checker.core.result import Counterexample, Detail, PropertyResult
+from precede.checker.core.result import Counterexample, PropertyResult
 from precede.checker.core.trace import Trace
 from precede.checker.core.vacuity import Evidence, apply_evidence
 from precede.checker.programs.control import CLOCK, CONTROLLED, NOTE, WARNING
@@ -47,6 +47,9 @@ def _find_evidence(problem: ReplicaProblem, name: str, findings: Findings) -> Ev
         return Evidence(max(problem.replicas.answered, findings.steps))
     if not findings.has_changed_view:
         return Evidence(0, "no operation ever changed a view", "let the view show what the operations change")
+    if problem.replicas.printed:  # equal texts do not show that the objects are equal
+        reason = f"objects of {min(problem.replicas.printed)} were compared only by their repr"
+        return Evidence(0, reason, "let view() return their contents")
     if name == STABLE_RELOAD:
         return Evidence(findings.reloads, "no reload was ever possible", "let reload return without a refusal")
     if name == LOCAL_EFFECT:
@@ -69,8 +72,6 @@ def list_omissions(replicas: Replicas) -> Iterator[str]:
     """Yield a clause of the verdict for each thing that an exhaustive search has not tried or compared."""
     if replicas.has_picked:
         yield "only one choice of each `pick` was tried (--search random tries others)"
-    if replicas.printed:
-        yield f"objects of {min(replicas.printed)} were compared only by their repr (let view() return their contents)"
 
 
 def list_notes(problem: ReplicaProblem, findings: Findings, is_complete: bool) -> Iterator[str]:
@@ -91,11 +92,6 @@ def list_notes(problem: ReplicaProblem, findings: Findings, is_complete: bool) -
         jumps = ", apart from jumps" if bounds.jumps else " and never jumped"
         yield f"the replica reads the clock, which advanced by 10 ms with each of its inputs{jumps}"
     yield from note_refusals(replicas)
-    if replicas.printed:
-        yield Detail(
-            f"objects of the class {min(replicas.printed)} were compared only by their repr; if that leaves something "
-            "out, let view() return lists and dicts"
-        )
     yield from sorted(remark.partition(" ")[2] for remark in replicas.remarks if remark.startswith((NOTE, WARNING)))
     for symptom in dict.fromkeys(replicas.spurious):
         yield f"the program failed once ({symptom}), but not on the same inputs in a new process"

@@ -62,7 +62,8 @@ def pack_view(value):
     # A long masked array never prints in full. One of records is printed all the same, since `tolist` may fail on it.
     if (masked := sys.modules.get("numpy.ma")) and masked.isMaskedArray(value) and not value.dtype.names:
         return pack(value.tolist())
-    if not isinstance(value, (enum.Enum, numbers.Number)) and type(value).__module__ not in ("datetime", "uuid"):
+    prints_all = type(value).__module__ in ("datetime", "uuid", "pathlib", "numpy")
+    if not (prints_all or isinstance(value, (enum.Enum, numbers.Number))):
         printed_classes.add(type(value).__name__)
     if numpy := sys.modules.get("numpy"):  # the value may be an array, or print one
         with numpy.printoptions(threshold=sys.maxsize, floatmode="unique"):  # all items, all digits
