@@ -11,6 +11,7 @@ from typing import Any
 
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem import Problem
+from precede.checker.core.property_records import IMPLIED_SEND_PROGRESS, SEND_PROGRESS
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.progress import ProgressLine, format_bytes, text_callback
 from .check_options import CheckOptions, Mode
@@ -57,8 +58,9 @@ def _search_directed(options: CheckOptions, problem: Problem, progress: Progress
     from precede.checker.search.directed.driver import find_violations
 
     seconds = options.time_limit and options.time_limit - (problem.limits.spent if problem.limits else 0.0)
+    implied = [IMPLIED_SEND_PROGRESS] if problem.checks_senders and SEND_PROGRESS.name not in problem.properties else []
     return find_violations(
-        problem.calls.loaded, problem.bounds, problem.properties, runs=options.max_runs, seed=options.seed,
+        problem.calls.loaded, problem.bounds, (*problem.properties, *implied), runs=options.max_runs, seed=options.seed,
         seconds=seconds, on_text=text_callback(progress), ends_early=options.may_end_sampling_early,
     )  # fmt: skip
 

@@ -19,7 +19,7 @@ from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.problem import Problem
 from precede.checker.core.problem_options import read_declarations
 from precede.checker.core.properties import depends_on_quiescence, property_name
-from precede.checker.core.property_records import MINIMALITY, SEND_PROGRESS
+from precede.checker.core.property_records import IMPLIED_SEND_PROGRESS, MINIMALITY, SEND_PROGRESS
 from precede.checker.core.result import Event, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.trace.data import BEYOND_SOURCE, Trace
@@ -102,9 +102,11 @@ def sample_beyond(
     The runs have one of these numbers of `processes`, or the problem's, and exceed nothing that the model declares.
     With `runs`, so many are taken, whatever their work.
     """
-    # One run cannot show that a sender is blocked for ever, nor decide Minimality without facts.
-    undecidable = {SEND_PROGRESS.name} | (set() if problem.calls.has_facts() else {MINIMALITY.name})
-    properties = tuple(item for item in problem.properties if property_name(item) not in undecidable)
+    left_out = {SEND_PROGRESS.name} | (set() if problem.calls.has_facts() else {MINIMALITY.name})
+    properties = tuple(item for item in problem.properties if property_name(item) not in left_out)
+    # Only if it is asked for by name: a model with a log of a fixed size may refuse all further sends.
+    if SEND_PROGRESS.name in problem.properties:
+        properties += (IMPLIED_SEND_PROGRESS,)
     if not properties:
         return Samples()
     with LimitMonitor(problem.limits or Limits(), None) as watch:

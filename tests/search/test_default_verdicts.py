@@ -43,8 +43,20 @@ def test_a_blocked_sender_or_a_repeated_delivery_is_the_verdict(job, model, name
 
 
 @pytest.mark.slow
+@pytest.mark.samples
+@pytest.mark.parametrize(
+    "options", [{"property": "SendProgress", "sends": 2}, {"search": "directed", "sends": 30}], ids=str
+)
+def test_random_runs_find_a_sender_that_is_blocked_beyond_the_bound(options):
+    Path("mute.py").write_text(Path("mute.py").read_text().replace("< 1:", "< 6:"))
+    result = precede.check("mute.py:Mute", **options)
+    assert (result.exit_code, list_violated(result)) == (12, ["SendProgress"])
+    assert result.trace.violation.explanation.endswith("after its first 6 messages")
+
+
+@pytest.mark.slow
 def test_no_theorem_stands_if_a_sender_is_blocked_beyond_the_bound():
-    Path("mute.py").write_text(Path("mute.py").read_text().replace("< 1:", "< 40:"))
+    Path("mute.py").write_text(Path("mute.py").read_text().replace("< 1:", "< 10:"))
     result = precede.prove("mute.py:Mute")
     assert (result.exit_code, result.trace.violation.property) == (12, "SendProgress")
 

@@ -188,6 +188,10 @@ class Incidental(str):
     """The name of a property that a search checks on its way, but does not go on for once all others are violated."""
 
 
+IMPLIED_SEND_PROGRESS = Incidental(SEND_PROGRESS.name)
+"""SendProgress as random runs check it on their way: only for the sends that they try, which costs next to nothing."""
+
+
 def list_sought(names: Collection[str]) -> list[str]:
     """Return the properties whose violation ends a search: those that are not `Incidental`, or else all."""
     return [name for name in names if not isinstance(name, Incidental)] or list(names)

@@ -18,7 +18,7 @@ from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.properties import UserProperty, depends_on_quiescence, property_name
-from precede.checker.core.property_records import violation_exit_code
+from precede.checker.core.property_records import IMPLIED_SEND_PROGRESS, violation_exit_code
 from precede.checker.core.result import EventCounts
 from precede.checker.core.trace import Trace
 from precede.checker.core.vacuity import REQUIRED_EVENTS, explain_vacuity
@@ -82,7 +82,8 @@ def find_violations(
     if program:
         program.recheck_determinism()
     omissions = (*doubts, *program.list_omissions(bounds)) if program else ()
-    return SeekResult(loaded, bounds, tuple(by_name), seed, statistics, violations, omissions)
+    names = tuple(name for name, item in by_name.items() if item is not IMPLIED_SEND_PROGRESS or name in violations)
+    return SeekResult(loaded, bounds, names, seed, statistics, violations, omissions)
 
 
 @dataclass(frozen=True)

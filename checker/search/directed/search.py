@@ -14,7 +14,7 @@ from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.property_records import list_sought, violation_exit_code
+from precede.checker.core.property_records import IMPLIED_SEND_PROGRESS, list_sought, violation_exit_code
 from precede.checker.core.result import Counterexample, EventCounts, Schedule, SendEvent
 from precede.checker.core.scenario import Scenario
 from precede.checker.core.semantics import Run
@@ -112,7 +112,11 @@ class GuidedSearch:
     def takes_quick_runs(self) -> bool:
         """Whether the next run is a `QuickRun`, whose steps cost about half as much."""
         is_plain = self._scenario is None and self._on_step is None
-        return is_plain and allows_quick_runs(self.calls, self._undecided.values())
+        return is_plain and allows_quick_runs(self.calls, self._list_monitored())
+
+    def _list_monitored(self) -> tuple[str | UserProperty, ...]:
+        """Return the properties to evaluate after each step."""
+        return tuple(item for item in self._undecided.values() if item is not IMPLIED_SEND_PROGRESS)
 
     def run(
         self,
@@ -213,7 +217,7 @@ class GuidedSearch:
     def _walk(self, run: Run) -> Walk:
         """Take the steps that the seed has for the next run. Raises the failure of the model or a property."""
         number = self.statistics.runs + 1
-        properties = tuple(self._undecided.values())
+        properties = self._list_monitored()
         walk = self._plan_walk(run, Monitor(properties), number, Random(f"{self.seed} {number}"))
         try:
             walk.execute()
@@ -223,6 +227,8 @@ class GuidedSearch:
             schedule = tuple(walk.schedule)
             failure = replay_failure(self.calls, self.bounds, self._scenario, properties, schedule, error)
             raise failure from failure.__cause__
+        if walk.blocked_after is not None and IMPLIED_SEND_PROGRESS in self._undecided:
+            walk.violations.setdefault(IMPLIED_SEND_PROGRESS, walk.blocked_after)
         return walk
 
     def _plan_walk(self, run: Run, monitor: Monitor, number: int, rng: Random) -> Walk:

@@ -223,6 +223,7 @@ class Walk:
         self.violations = dict.fromkeys(monitor.wrong_at_start(run), 0)  # by property: the steps up to it
         self.deliveries = 0
         self.has_refused_send = False  # whether the model may have refused one
+        self.blocked_after: int | None = None  # the steps up to a refusal in a quiescent state
         self._last_dests: frozenset[int] = frozenset()
         self._steps_since_send = 0
 
@@ -424,6 +425,8 @@ class Walk:
             if alternatives := run.send_alternatives(process, dests):
                 return self._try_event(SendEvent(process, dests, self._choose_alternative(alternatives)))
             self.has_refused_send = True
+            if self.blocked_after is None and not run.moves():
+                self.blocked_after = len(self.schedule)
         return False
 
     def _try_receive(self, transit: Transit) -> bool:
