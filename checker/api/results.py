@@ -92,6 +92,7 @@ class Checked(str, ResultAttributes):
     trace: Trace | None
     """The counterexample that is shown (for sizes, the run to a largest packet); None without one."""
     exit_code: int
+    import_notes = JobResult.import_notes
     model: str
     readings: dict[str, str]
     """For each ambiguous step of the model's paper, the letter of the interpretation that was checked."""

@@ -55,6 +55,11 @@ class JobResult(ABC):
         """The document of `--json`."""
         return self.as_json()
 
+    @property
+    def import_notes(self) -> list[str]:
+        """Always empty: a job refuses an outdated import."""
+        return []
+
     def __str__(self) -> str:
         return "\n".join(map(str, self.lines()))
 

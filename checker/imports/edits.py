@@ -20,7 +20,7 @@ from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
 from .namespaces import get_home_name, is_class, look_up, read_namespace
-from .process import is_new
+from .process import is_generated
 from .records import Record, find_record, read_source
 from .settings import compare, has_differences
 from .syntax import Source
@@ -49,14 +49,16 @@ def _seems_made_from_source(module: ModuleType, record: Record) -> bool:
     is_recent = record.since.has_changed(record.file)
     if (is_recent or record.is_reloaded) and not is_defined_in(record.source, module, list_code(module)):
         return False  # also after a reload that has failed
+    variables = {one.name for one in record.syntax.statements if one.name and not one.owner} - {"*"}
+    if record.is_reloaded and not variables <= read_namespace(module).keys():
+        return False
     if not is_recent:
         return True
+    # Another process may have read the file or written its bytecode, so neither makes a changed constant a setting.
+    if not record.is_reloaded and not is_generated(record.file) and has_differences(module):
+        return False
     cached = _read_cached_code(module)
-    if cached is None:
-        return record.seems_to_have_read(record.file)
-    # Another process may have written the bytecode, so that alone does not make a changed constant a setting.
-    has_no_edited_value = record.is_reloaded or is_new(record.file) or not has_differences(module)
-    return cached == _compile(record.source) and has_no_edited_value
+    return record.seems_to_have_read(record.file) if cached is None else cached == _compile(record.source)
 
 
 def _is_up_to_date(module: ModuleType, old: Source, new: Source) -> bool:

@@ -13,6 +13,7 @@ from itertools import dropwhile
 from pathlib import Path
 from types import FunctionType, ModuleType
 
+from .data_files import list_matches, list_patterns, list_required_files
 from .dependencies import list_closure
 from .expressions import is_plain
 from .namespaces import ATOMS, get_home_name, is_module, look_up
@@ -37,9 +38,12 @@ class Inputs:
 
     def find_change(self) -> str | None:
         """Return a change that the module seems to have missed, as in "older than a change of params.json"."""
+        self._record.has_failed |= self._record.is_reloaded and not self._is_known and self._lacks_file()
+        if self._record.has_failed:
+            return "a reload that has failed"
         for statement, reach, agrees in self._statements:
             if not agrees:
-                variables, files = self._list_variables(statement, reach), self._list_file_changes(reach)
+                variables, files = self._list_variables(statement, reach), self._list_file_changes(statement, reach)
                 for change in (*variables, *files, *self._list_old_copies(statement, reach, agrees)):
                     return change
         gone = (file for file in self._then.inputs if isinstance(file, Path) and not file.exists())
@@ -76,16 +80,25 @@ class Inputs:
         return reach.reads_files and not reach.writes_files and (self._has_query or "connect" not in reach.names)
 
     def _list_files(self, reach: Reach) -> list[Path]:
-        names = reach.list_paths() if self._reads_data(reach) else set()
-        names |= {".env"} if reach.calls_library else set()  # libraries for settings read it without being told
-        paths = {os.path.join(folder, name) for name in names for folder in ("", *self._list_near_folders())}
-        return sorted(Path(path).resolve() for path in paths if os.path.isfile(path) and not path.endswith(".py"))
+        bases = ["", *self._list_near_folders()]
+        patterns = list_patterns(reach, bases) if self._reads_data(reach) else set()
+        patterns |= {".env"} if reach.calls_library else set()  # libraries for settings read it without being told
+        named = [pattern for pattern in patterns if not pattern.startswith("*")]
+        return list_matches(patterns, bases[:2]) + list_matches(named, bases[2:])  # the outer folder may be huge
+
+    def _lacks_file(self) -> bool:
+        """Return whether the module cannot be imported without a file that is missing."""
+        if any(reach.writes_files for _, reach, _ in self._statements):
+            return False
+        names = (name for one, _, _ in self._statements for name in list_required_files(self._module, one.node))
+        bases = ["", self._then.folder, *self._list_near_folders()]
+        return any(not any(os.path.exists(os.path.join(base, name)) for base in bases) for name in names)
 
     def _list_near_folders(self) -> list[str]:
         return [str(folder) for folder in self._record.file.parents[:2]]
 
-    def _list_file_changes(self, reach: Reach) -> Iterator[str]:
-        if self._reads_data(reach) and self._has_moved(reach):
+    def _list_file_changes(self, statement: Statement, reach: Reach) -> Iterator[str]:
+        if self._reads_data(reach) and self._has_moved(statement, reach):
             yield "a change of the working folder"
         writes_files = any(other.writes_files for _, other, _ in self._statements)
         for file in filter(self._then.has_changed, self._list_files(reach)):
@@ -93,17 +106,21 @@ class Inputs:
             if self._is_known or not (may_have_written or self._record.seems_to_have_read(file)):
                 yield f"a change of {file.name}"
 
-    def _has_moved(self, reach: Reach) -> bool:
+    def _has_moved(self, statement: Statement, reach: Reach) -> bool:
         """Return whether a relative path in a statement has meant another file than it does now."""
-        here, paths = take_moment().folder, reach.list_paths()
+        here = take_moment().folder
         if self._then.folder == here or "__file__" in reach.names or (self._record.is_reloaded and not self._is_known):
             return False
+        paths = list_patterns(reach, [here, self._then.folder])
         names = [name for name in paths if not any(os.path.isabs(path) and path.endswith(name) for path in paths)]
         if self._is_known:
-            folders = {self._then.folder, here}
-        else:  # the folder of the import is only a guess, so there must be two such files
-            folders, names = {self._then.folder, *self._list_near_folders()} - {here}, [*filter(os.path.isfile, names)]
-        return any(os.path.isfile(os.path.join(folder, name)) for folder in folders for name in names)
+            return bool(list_matches(names, [self._then.folder, here]))
+        # The folder of the import is only a guess, so the import must have been possible in another one.
+        names = [name for name in names if list_matches([name], [here])]
+        is_optional = not any(list_required_files(self._module, statement.node))
+        if names and is_optional and not self._record.file.is_relative_to(here):
+            return True
+        return bool(list_matches(names, {self._then.folder, *self._list_near_folders()} - {here}))
 
     def _list_copies(self, statement: Statement, reach: Reach) -> list[tuple[ModuleType, str]]:
         """Return the variables of other modules that a statement has used, as `from config import SLACK` does."""
@@ -121,16 +138,21 @@ class Inputs:
                 continue
             is_seen = self._is_known and key in self._then.inputs
             is_later = (agrees is False or find_record(origin).is_reloaded) and _is_imported_later(origin, self._module)
-            if is_seen or is_later or (agrees is False and self._may_be_new(origin, name)):
+            may_differ = agrees is False or not (self._is_known or self._record.is_reloaded)
+            is_patched = agrees is False and self._may_be_patched(origin)
+            if is_seen or is_later or is_patched or (may_differ and _is_set(origin, name)):
                 yield f"a change of {get_home_name(origin)}.{name}"
 
-    def _may_be_new(self, origin: ModuleType, name: str) -> bool:
-        """Return whether a variable of another module has a setting, or may have got an edit from `%autoreload`."""
-        record = find_record(origin)
-        if self._then.has_changed(record.file) and not self._record.seems_to_have_read(record.file):
-            return True
-        statements = (one for one in record.syntax.statements if one.variable.partition(".")[0] == name)
-        return any(compare(origin, statement) is False for statement in statements)
+    def _may_be_patched(self, origin: ModuleType) -> bool:
+        """Return whether another module may have got an edit from `%autoreload`."""
+        file = find_record(origin).file
+        return self._then.has_changed(file) and not self._record.seems_to_have_read(file)
+
+
+def _is_set(module: ModuleType, name: str) -> bool:
+    """Return whether a variable has a setting."""
+    statements = (one for one in find_record(module).syntax.statements if one.variable.partition(".")[0] == name)
+    return any(compare(module, statement) is False for statement in statements)
 
 
 def _take_fingerprint(origin: ModuleType, name: str, agrees: bool | None) -> tuple[object, object]:

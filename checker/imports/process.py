@@ -80,13 +80,18 @@ def is_read(file: Path) -> bool:
 
 def is_new(file: Path) -> bool:
     """Return whether a file has not been changed since it was created. An editor that replaces it creates it too."""
-    return read_change_time(file) - _read_birth_time(file, file.stat()) < MAX_WRITING_SECONDS
+    return read_change_time(file) - _read_birth_time(file) < MAX_WRITING_SECONDS
 
 
-def _read_birth_time(file: Path, status: os.stat_result) -> float:
+def is_generated(file: Path) -> bool:
+    """Return whether a file is new, in a folder that was made since Python started, as by a test."""
+    return is_new(file) and _read_birth_time(file.parent) > find_start().time
+
+
+def _read_birth_time(file: Path) -> float:
     """Return when a file was created; 0 if that is not known. On Linux, only the C library's `statx` tells."""
     if sys.platform != "linux":
-        return float(getattr(status, "st_birthtime", 0))
+        return float(getattr(file.stat(), "st_birthtime", 0))
     with suppress(ImportError, AttributeError, OSError):
         import ctypes
 

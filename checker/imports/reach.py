@@ -11,6 +11,7 @@ import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import lru_cache
+from itertools import pairwise
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
@@ -21,8 +22,8 @@ from .records import find_record
 from .syntax import Function, Statement, keeps_results, list_imports
 
 READING_CALL = re.compile(
-    r"open|read(_\w+)?|load(txt|_\w+)?|exists|is_?file|connect|parse|dotenv_values|r?glob|listdir|iterdir"
-    r"|genfromtxt|from(file|regex)|memmap"
+    r"open|read(_\w+)?|load(txt|_\w+)?|exists|is_?file|connect|parse|dotenv_values|[ir]?glob|listdir|iterdir"
+    r"|scandir|genfromtxt|from(file|regex)|memmap"
 )
 WRITING_CALL = re.compile(
     r"write(_\w+|lines)?|dump|save\w*|unlink|remove|rmtree|rename|touch|commit|(create|drop)_all"
@@ -58,7 +59,7 @@ class Reach:
         """The globals that the called functions assign, such as counters."""
         self._values: dict[int, Any] = {}
         self._owners: list[Any] = []
-        self._assigns_items = False
+        self._assigns_items = self._has_writing_mode = False
         self._calls = any(isinstance(node, ast.Call) for node in ast.walk(statement.node))
         imports = [name for _, name in list_imports(statement.node, find_record(module).package)]
         for name in [statement.origin] if statement.origin else imports:  # the latter may stand in a `try`
@@ -82,6 +83,7 @@ class Reach:
         self._assigns_items |= dis.opmap["STORE_SUBSCR"] in code.co_code[::2]
         if dis.opmap["STORE_GLOBAL"] in code.co_code[::2]:
             self.assigned.update(one.argval for one in dis.get_instructions(code) if one.opname == "STORE_GLOBAL")
+        self._has_writing_mode |= "open" in code.co_names and any(map(WRITING_MODE.fullmatch, _list_non_keys(code)))
         if not any(owner is module for owner in self._owners):
             self._owners.append(module)
         for constant in code.co_consts:
@@ -159,9 +161,8 @@ class Reach:
     @property
     def writes_files(self) -> bool:
         """Whether the name or the mode of a call suggests that it changes a file."""
-        has_mode = "open" in self.names and any(map(WRITING_MODE.fullmatch, self.strings))
         has_sql = "execute" in self.names and not self.has_query
-        return self._calls and (has_mode or has_sql or any(map(WRITING_CALL.fullmatch, self.names)))
+        return self._calls and (self._has_writing_mode or has_sql or any(map(WRITING_CALL.fullmatch, self.names)))
 
     @property
     def has_query(self) -> bool:
@@ -180,6 +181,8 @@ class Reach:
     def list_paths(self) -> set[str]:
         """Return the strings and paths in the statement, any of which may name a file."""
         values = [*self.strings, *self._values.values()]
+        if self.reads_environment:
+            values += [value for name, value in os.environ.items() if name in self.strings]
         for call in (node for node in ast.walk(self._node) if isinstance(node, ast.Call)):
             for part in (*call.args, getattr(call.func, "value", call.func)):
                 with suppress(Exception):
@@ -190,6 +193,13 @@ class Reach:
 def list_reaches(modules: Iterable[ModuleType]) -> list[Reach]:
     """Return what each statement of these modules reaches."""
     return [Reach(module, statement) for module in modules for statement in find_record(module).syntax.statements]
+
+
+def _list_non_keys(code: CodeType) -> Iterator[str]:
+    """Yield the strings in some code, except operands such as the key in `json.load(file)["x"]`."""
+    for one, following in pairwise(dis.get_instructions(code)):
+        if one.opname == "LOAD_CONST" and type(one.argval) is str and not following.opname.startswith("BINARY"):
+            yield one.argval
 
 
 def _list_fields(cls: type) -> Iterable[str]:

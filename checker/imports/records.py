@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import os
 import sys
+import traceback
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cache
+from importlib import reload
 from importlib.machinery import ModuleSpec
 from pathlib import Path
 from types import ModuleType
@@ -34,6 +36,8 @@ class Record:
         self.package = getattr(self.spec, "parent", None)
         self.is_reloaded = self.spec is not None and not hasattr(self.spec, "_initializing")
         """Only an ordinary import leaves that attribute. Nothing tells when the reload took place."""
+        self.has_failed = self.is_reloaded and _has_raised(self.spec)
+        """Whether that reload is known to have ended with an exception, which leaves old values in the module."""
         self.checked: Moment | None = None
         """The last moment at which the import had ended, and was taken as current."""
         self.syntax = Source(read_source(self.file), self.package)
@@ -71,6 +75,12 @@ def find_record(module: ModuleType) -> Record:
     if module not in RECORDS or RECORDS[module].spec is not look_up(module, "__spec__"):
         RECORDS[module] = Record(module, _last_seen.get(Path(get_place(module)).resolve()) or find_start())
     return RECORDS[module]
+
+
+def _has_raised(spec: ModuleSpec) -> bool:
+    """Return whether the last exception that a notebook or a prompt has shown came from the reload with this spec."""
+    frames = (frame for frame, _ in traceback.walk_tb(getattr(sys, "last_traceback", None)))
+    return any(frame.f_code is reload.__code__ and frame.f_locals.get("spec") is spec for frame in frames)
 
 
 @cache

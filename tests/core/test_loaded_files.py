@@ -19,6 +19,7 @@ from precede.checker.core.job_scope import job_scope
 from precede.checker.core.loading import load_model
 from precede.checker.core.loading.digest import model_digest
 from precede.checker.core.loading.named_files import run_file
+from precede.checker.imports import process
 from precede.checker.imports.process import MAX_WRITING_SECONDS
 from precede.checker.live.model_transfer import pickle_model
 from precede.checker.output.viewer.statements import statement_texts
@@ -274,6 +275,73 @@ def test_a_reload_that_has_failed_clears_nothing(notebook):
     with pytest.raises(ZeroDivisionError):
         follow_advice("mine.py")
     assert list_reloads("mine.py") == ["mine"]
+
+
+@pytest.mark.parametrize(
+    ("edited", "is_shown"),
+    [("1 / 0\nSTRICT = 0", True), ("N = 1 / 0\nSTRICT = 0", False), ("STRICT = int(open('level').read())", False)],
+    ids=["shown", "missing-variable", "missing-file"],
+)
+def test_a_reload_that_has_left_an_old_value_clears_nothing(notebook, bytecode, monkeypatch, edited, is_shown):
+    write({"settings.py": "STRICT = 1", "mine.py": tuned("import settings", strict="settings.STRICT")})
+    settings = importlib.import_module("settings")
+    write({"settings.py": edited})
+    with pytest.raises((ZeroDivisionError, FileNotFoundError)) as failure:
+        importlib.reload(settings)
+    monkeypatch.setattr(sys, "last_traceback", failure.tb if is_shown else None, raising=False)
+    assert list_reloads("mine.py") == ["settings"]
+    write({"settings.py": "STRICT = False"})
+    assert follow_advice("mine.py") == ["settings"] and verdict("mine.py") == "violated"
+
+
+@pytest.mark.parametrize(
+    "top",
+    [
+        "import pathlib; STRICT = min(int(file.read_text()) for file in pathlib.Path('conf').glob('*.txt'))",
+        "import glob; STRICT = min(int(open(name).read()) for name in glob.glob('conf/*.txt'))",
+        "import os; STRICT = min(int(open(f'conf/{name}').read()) for name in os.listdir('conf'))",
+        "def read(name):\n with open(f'conf/{name}.txt') as file: return int(file.read())\nSTRICT = read('a')",
+        "def read(name):\n with open('conf/%s.txt' % name) as file: return int(file.read())\nSTRICT = read('a')",
+        "STRICT = dict(x=int(open('conf/a.txt').read()))['x']",
+    ],
+    ids=["glob-method", "glob", "listdir", "f-string", "template", "key-like-a-mode"],
+)
+def test_a_change_of_a_listed_file_or_of_one_with_a_computed_name_is_refused(notebook, top):
+    write({"conf/a.txt": "1", "mine.py": tuned(top)})
+    mine = importlib.import_module("mine")
+    assert verdict(mine.Clocks) == "holds"
+    write({"results.txt": "holds"})
+    assert verdict(mine.Clocks) == "holds"
+    write({"conf/a.txt": "0"})
+    assert follow_advice(mine.Clocks) == ["mine"] and verdict(mine.Clocks) == "violated"
+
+
+def test_a_value_that_an_editor_has_replaced_is_refused_although_the_file_was_read(notebook, bytecode, monkeypatch):
+    write({"settings.py": "STRICT = 1", "mine.py": tuned("import settings", strict="settings.STRICT")})
+    monkeypatch.setattr(process, "find_start", process.take_moment)  # the folder is older than Python
+    importlib.import_module("settings")
+    write({"saved": "STRICT = 0"})
+    os.replace("saved", "settings.py")
+    time.sleep(0.01)
+    py_compile.compile("settings.py")
+    assert follow_advice("mine.py") == ["settings"] and verdict("mine.py") == "violated"
+
+
+def test_a_value_that_was_computed_before_a_setting_is_refused_in_the_first_job(notebook):
+    write({"settings.py": "STRICT = 1", "mine.py": tuned("import settings; STRICT = sum([settings.STRICT])")})
+    importlib.import_module("mine").settings.STRICT = 0
+    assert follow_advice("mine.py") == ["mine"] and verdict("mine.py") == "violated"
+
+
+def test_a_folder_with_an_optional_file_is_refused_in_the_first_job(notebook):
+    write({"other/lax": "", "mine.py": tuned("import os; STRICT = not os.path.exists('lax')")})
+    mine = importlib.import_module("mine")
+    os.chdir("other")
+    assert follow_advice(mine.Clocks) == ["mine"] and verdict(mine.Clocks) == "violated"
+
+
+def test_no_result_has_notes_on_imports():
+    assert precede.check("rst", sends=1).import_notes == precede.compare("rst", "rst", sends=1).import_notes == []
 
 
 @pytest.mark.every_change
