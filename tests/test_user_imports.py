@@ -127,11 +127,11 @@ def test_a_session_answers_as_a_new_process_after_each_edit(jobs, autoreload, ru
     run("project", f"edits.py {autoreload} {jobs}")
     text = (tmp_path / "project/rounds.json").read_text().replace(f"{tmp_path}/project/", "")
     rounds = dict(enumerate(json.loads(text), 1))
-    # Where the files do not load, the session's reload raises too. That of round 15 leaves no trace in the module.
+    # Where the files do not load, the session's reload fails too, and the refusal stays.
     broken = [number for number, one in rounds.items() if one["named"] != one["fresh"]]
     assert broken == [13, 15, 18]
     assert all(rounds[number]["fresh"]["check"].startswith("SpecificationError") for number in broken)
-    assert all("importlib.reload(" in rounds[number]["named"]["check"] for number in (13, 18))
+    assert all("importlib.reload(" in rounds[number]["named"]["check"] for number in broken)
     assert re.search(r"rules\.py, line 4\b.*SyntaxError", rounds[13]["fresh"]["check"])
     assert rounds[20]["named"]["check"] == "holds", "a relative import"
     # The false property is a lambda that uses the session's `Kind`, whose file is first edited in round 11.

@@ -24,7 +24,8 @@ def list_patterns(reach: Reach, bases: list[str]) -> set[str]:
     """Return glob patterns for the files that a statement may have read. Relative paths start at one of the `bases`."""
     paths = reach.list_paths()
     ends = {match[1] for match in map(COMPUTED_NAME.fullmatch, reach.strings) if match}
-    wildcards = {f"*{end}" for end in ends if not any(path.endswith(end) for path in paths - reach.strings)}
+    computed = paths - reach.strings
+    wildcards = {f"*{end}" for end in ends if not any(path.endswith(end) for path in computed)}
     if reach.names & LISTING_CALLS:
         wildcards = {text for text in reach.strings if "*" in text} or wildcards or {"*"}
     if "rglob" in reach.names:
@@ -32,8 +33,8 @@ def list_patterns(reach: Reach, bases: list[str]) -> set[str]:
     names = {path for path in paths if path.strip(os.sep)}
     unfinished = [name for name in names if COMPUTED_NAME.fullmatch(name) or not os.path.splitext(name)[1]]
     names |= set(map(os.path.dirname, unfinished)) - {""}
-    folders = [name for name in names if any(os.path.isdir(os.path.join(base, name)) for base in bases)] or [""]
-    guesses = {os.path.join(glob.escape(folder), wildcard) for folder in folders for wildcard in wildcards}
+    folders = [name for name in names if any(os.path.isdir(os.path.join(base, name)) for base in bases)]
+    guesses = {os.path.join(glob.escape(folder), wildcard) for folder in folders or [""] for wildcard in wildcards}
     return guesses | set(map(glob.escape, paths))
 
 
