@@ -157,7 +157,7 @@ class Ablation:
         result = self._explore(self.calls, on_progress, limits)
         if self.measures_sizes and result.complete:
             size, stopped = measure_mean_size(self.calls, self.bounds, limits, on_progress)
-            self.size = size if stopped is None and any(mean is not None for mean in size) else None
+            self.size = size if stopped is None and size.bytes is not None else None
         broken = {p.name for p in result.properties if is_unusable(p)}
         self.checked = tuple(p for p in self.checked if property_name(p) not in broken)
         if not self.checked:

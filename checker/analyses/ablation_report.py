@@ -15,6 +15,7 @@ from rich.text import Text
 
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import Limits
+from precede.checker.core.packet_sizes import describe_estimates
 from precede.checker.core.problem import Problem
 from precede.checker.core.result import Result
 from precede.checker.core.trace import record_trace, write_trace
@@ -119,6 +120,8 @@ class AblationReport(JobResult):
                 f"only the labels in {Path(self.ablation.file).name} are taken out; those that the model "
                 f"inherits from {', '.join(self.ablation.bases)}, in other files, stay"
             )
+        if self.ablation.size:
+            yield from describe_estimates(self.ablation.size.estimated)
         for p in self.baseline.properties:
             if is_unusable(p):
                 yield f"{p.name} is {p.verdict} with all steps already, so it is left out"

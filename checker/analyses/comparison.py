@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.model_calls.contract import packet_size
+from precede.checker.core.packet_sizes import estimate_header, measure_packet
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.result import Result, Schedule
@@ -91,13 +91,15 @@ class Comparison:
     back.
     """
     measures: dict[str, MeasureComparison | None]
-    """The comparisons of facts, state facts, units and bytes; None if a model does not define the measure."""
+    """The comparisons of facts, state facts, units and bytes; None if a model states no facts."""
     distinct_states: int | None
     stopped: str | None
     """Why the search ended early; None if it did not."""
     seconds: float
     delivers: bool = True
     """Whether either algorithm delivered a message in any run."""
+    estimated: frozenset[str] = frozenset()
+    """The sizes that one of the two does not declare, and that are therefore estimated for both."""
 
     @property
     def complete(self) -> bool:
@@ -215,6 +217,7 @@ class Recorder:
         has_facts = all(side.has_facts() for side in self.sides.values())
         is_defined = {"facts": has_facts, STATE_FACTS: has_facts, "units": True, "bytes": True}
         self.tallies = {measure: Tally(defined) for measure, defined in is_defined.items()}
+        self.estimated: set[str] = set()
         self.divergences = dict.fromkeys(SIDES, 0)
         """For each side, the receipts in which only it delivers."""
         self.all_reachable = calls.bounds.channel in ("unordered", "fifo-arrival")
@@ -246,18 +249,22 @@ class Recorder:
         if not self.tallies[measure].is_defined:
             return None
         if (key := (measure, id(item))) not in self._cache:
-            pair = Pair(*(self._measure_side(measure, side, item) for side in SIDES))
-            self._cache[key] = (None if None in pair else pair), item
+            self._cache[key] = self._measure(measure, item), item
         values, _ = self._cache[key]
         return values
 
-    def _measure_side(self, measure: str, side: str, item: Packet | Pair) -> frozenset[Fact] | int | None:
-        calls = self.sides[side]
+    def _measure(self, measure: str, item: Packet | Pair) -> Pair | None:
         if isinstance(item, Pair):
-            return calls.facts_of_state(getattr(item, side))
+            return Pair(*(calls.facts_of_state(getattr(item, side)) for side, calls in self.sides.items()))
+        copies = [(calls, project_packet(item, side)) for side, calls in self.sides.items()]
         if measure == "facts":
-            return calls.facts_of_packet(project_packet(item, side))
-        return packet_size(calls.model, measure, project_packet(item, side))
+            return Pair(*(calls.facts_of_packet(packet) for calls, packet in copies))
+        sizes = [measure_packet(calls.model, measure, packet) for calls, packet in copies]
+        declared = [size.value for size in sizes if size and not size.is_estimated]
+        if len(declared) == len(SIDES):
+            return Pair(*declared)
+        self.estimated.add(measure)  # a declared size and an estimate are not comparable
+        return Pair(*(estimate_header(measure, packet) for _, packet in copies))
 
     def _record_copy(self, packet: Packet) -> bool:
         for measure in PACKET_MEASURES:
@@ -294,6 +301,7 @@ class Recorder:
             distinct_states=result.distinct_states,
             stopped=None if result.complete else result.stopped,
             seconds=result.seconds,
+            estimated=frozenset(self.estimated),
             delivers=result.judged is None or result.judged.deliveries > 0,
         )
 

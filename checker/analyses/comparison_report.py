@@ -15,6 +15,7 @@ from rich.text import Text
 from precede.checker.core.departures import readings_suffix
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.loading import LoadedModel
+from precede.checker.core.packet_sizes import describe_estimates
 from precede.checker.core.problem import Problem
 from precede.checker.core.trace import Trace
 from precede.checker.render.report import describe_bounds, format_table
@@ -23,7 +24,6 @@ from precede.checker.support.formats import COMPARE
 from precede.checker.support.progress import counted
 from .comparison import Comparison, Difference, MeasureComparison, record_comparison
 from .product_model import SIDES
-from .sizes import NO_SIZE
 
 NOTHING_COMPARED = "no message was sent in any run that both allow, so nothing was compared"
 NOTHING_DELIVERED = "neither of the two ever delivers a message, so equal deliveries say nothing"
@@ -45,7 +45,7 @@ class ComparisonReport(JobResult):
         first = comparison.first_difference()
         self.trace = None if first is None else self.traces[first.measure, first.side]
         self.explanation = "" if first is None else first.difference.explanation
-        self.notes = list(problem.notes)
+        self.notes = [*problem.notes, *describe_estimates(comparison.estimated)]
         if not (comparison.copies and comparison.delivers):
             self.notes.append(NOTHING_DELIVERED if comparison.copies else NOTHING_COMPARED)
 
@@ -81,7 +81,7 @@ class ComparisonReport(JobResult):
         rows = [titles, ["deliveries", "", "", *exclusive]]
         for measure, compared in self.comparison.measures.items():
             if compared is None:
-                rows.append([measure, NO_SIZE if measure in ("units", "bytes") else "not applicable"])
+                rows.append([measure, "not applicable"])
                 continue
             counts = compared.count, compared.equal, *(compared.more[side].cases for side in SIDES)
             rows.append([measure, *map(_format_count, counts), *(f"{mean:.2f}" for mean in compared.means or ())])

@@ -1,6 +1,6 @@
 """Measures how much an algorithm adds to its messages, over all runs within a bound (`precede check --sizes`).
 
-A model gives the size in two measures: bytes, and the units of its paper. One that it does not give can be estimated
+A model gives the size in two measures: bytes, and the units of its paper. One that it does not give is estimated
 from the contents. A first search collects all packets and signals; equal ones count separately if their causal pasts
 differ. A second search finds a shortest run to a largest packet.
 """
@@ -15,7 +15,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import MessageId
 from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.model_calls.contract import packet_size
+from precede.checker.core.packet_sizes import measure_packet
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.result import Schedule
@@ -23,16 +23,10 @@ from precede.checker.core.semantics import Run
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit.enumeration import PacketCounts, collect_packets
 from precede.checker.search.series import OnProgress
-from precede.checker.simulation.compare.value_sizes import SIZE_RULE, count_values, estimate_size
 from precede.models import Model, Packet, Signal
 
 NO_SIZE = "no size given"
-"""The report's text for a measure that the model does not define."""
-ESTIMATES = {"units": count_values, "bytes": estimate_size}
-ESTIMATE_RULES = {
-    "units": "each number, string or other single value counts as one, except the keys of a dict",
-    "bytes": f"{SIZE_RULE}; the keys of a dict count too",
-}
+"""The report's text for a measure that a program does not have."""
 
 
 @dataclass(frozen=True)
@@ -96,34 +90,36 @@ def measure_sizes(
     *,
     limits: Limits | None = None,
     on_progress: OnProgress = None,
-    estimates: bool = False,
 ) -> SizeResult:
     """Explore every run within the bounds, and measure each distinct pair of a packet and its causal past once.
 
-    With `estimates`, a size that the model does not give is taken from the contents. After a limit or Ctrl-C the result
-    is incomplete. Raises ModelError if the model fails.
+    After a limit or Ctrl-C the result is incomplete. Raises ModelError if the model fails.
     """
     limits = limits or Limits()
     found = collect_packets(calls, bounds, limits, on_progress)
-    packets, signals = (_measure_packets(calls.model, found, kind, estimates) for kind in (Packet, Signal))
+    packets, signals = (_measure_packets(calls.model, found, kind) for kind in (Packet, Signal))
     largest = _find_largest(calls, bounds, packets, limits, on_progress) if found.stopped is None else None
     return SizeResult(packets, signals, largest, found.states, found.stopped, found.seconds)
 
 
 class MeanSize(NamedTuple):
-    """The mean size of the distinct packets in transit; None for a measure that the model does not give."""
+    """The mean size of the distinct packets in transit; None if there are none."""
 
     units: float | None
     bytes: float | None
+    estimated: tuple[str, ...] = ()
+    """The measures that the model does not give."""
 
     def is_larger_than(self, other: MeanSize) -> bool:
         """Return whether packets are larger by one of the measures."""
-        return any(a is not None and b is not None and a > b for a, b in zip(self, other, strict=True))
+        pairs = (self.units, other.units), (self.bytes, other.bytes)
+        return any(a is not None and b is not None and a > b for a, b in pairs)
 
     @property
     def text(self) -> str:
-        """The measures that the model gives, such as "0.9 units, 20.3 bytes"."""
-        return ", ".join(f"{mean:.1f} {name}" for name, mean in self._asdict().items() if mean is not None)
+        """Both measures, such as "0.9 units, 20.3 bytes"."""
+        means = {"units": self.units, "bytes": self.bytes}
+        return ", ".join(f"{mean:.1f} {name}" for name, mean in means.items() if mean is not None)
 
 
 def measure_mean_size(
@@ -135,30 +131,28 @@ def measure_mean_size(
     """
     found = collect_packets(calls, bounds, limits, on_progress)
     measured = _measure_packets(calls.model, found, Packet)
-    means = (None if stats is None else stats.mean for stats in (measured.units, measured.bytes))
-    return MeanSize(*means), found.stopped
+    units, size = (None if stats is None else stats.mean for stats in (measured.units, measured.bytes))
+    estimated = tuple(name for name in ("units", "bytes") if (stats := getattr(measured, name)) and stats.estimated)
+    return MeanSize(units, size, estimated), found.stopped
 
 
-def _measure_packets(model: Model, found: PacketCounts, kind: type, estimates: bool = False) -> PacketSizes:
+def _measure_packets(model: Model, found: PacketCounts, kind: type) -> PacketSizes:
     """Summarise the sizes of the packets or the signals. Each counts once for each of its causal pasts."""
     counts = [(copy, count) for copy, count in found.counts if isinstance(copy, kind)]
-    in_units, in_bytes = (_compute_statistics(model, measure, counts, estimates) for measure in ("units", "bytes"))
+    in_units, in_bytes = (_compute_statistics(model, measure, counts) for measure in ("units", "bytes"))
     return PacketSizes(sum(count for _, count in counts), in_units, in_bytes)
 
 
-def _compute_statistics(
-    model: Model, measure: str, counts: list[tuple[Any, int]], estimates: bool
-) -> SizeStatistics | None:
+def _compute_statistics(model: Model, measure: str, counts: list[tuple[Any, int]]) -> SizeStatistics | None:
     """Return the statistics of one measure; None if the model lacks it or there is nothing to measure."""
     sizes: Counter[int] = Counter()
     is_estimated = False
     for copy, count in counts:
-        size = packet_size(model, measure, copy)
+        size = measure_packet(model, measure, copy)
         if size is None:
-            if not estimates:
-                return None
-            size, is_estimated = ESTIMATES[measure](copy.control), True
-        sizes[size] += count
+            return None
+        is_estimated |= size.is_estimated
+        sizes[size.value] += count
     if not sizes:
         return None
     total = sizes.total()
@@ -177,8 +171,8 @@ def _find_largest(
     stats = measures[measure]
 
     def is_smaller(packet: Packet) -> bool:
-        size = packet_size(calls.model, measure, packet)
-        return (ESTIMATES[measure](packet.control) if size is None else size) < stats.largest
+        size = measure_packet(calls.model, measure, packet)
+        return size is None or size.value < stats.largest
 
     # A shortest counterexample to "every packet is smaller" is the run that we want.
     smaller = UserProperty(f"fewer than {stats.largest} {measure}", "packet", frozenset({"packet"}), is_smaller)

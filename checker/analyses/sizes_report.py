@@ -12,6 +12,7 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.job_result import JobResult
+from precede.checker.core.packet_sizes import ESTIMATE_RULES
 from precede.checker.core.problem import Problem
 from precede.checker.core.trace.data import Trace, format_message_id
 from precede.checker.core.trace.recorder import record_trace
@@ -19,7 +20,7 @@ from precede.checker.render.report import describe_bounds, fit_lines, format_tab
 from precede.checker.render.run_report import counterexample_lines
 from precede.checker.support.errors import HOLDS, INCOMPLETE
 from precede.checker.support.formats import SIZES
-from .sizes import ESTIMATE_RULES, NO_SIZE, PacketSizes, SizeResult
+from .sizes import NO_SIZE, PacketSizes, SizeResult
 
 NOTHING_MEASURED = "no packet was in transit in any run, so nothing was measured"
 

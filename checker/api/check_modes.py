@@ -37,10 +37,7 @@ def _measure_sizes(options: CheckOptions, problem: Problem, progress: ProgressLi
     from precede.checker.analyses.sizes import measure_sizes
     from precede.checker.analyses.sizes_report import SizesReport, record_largest_trace
 
-    estimates = not options.program  # the packets of a program are opaque texts, of which only the length is known
-    result = measure_sizes(
-        problem.calls, problem.bounds, limits=problem.limits, on_progress=progress, estimates=estimates
-    )
+    result = measure_sizes(problem.calls, problem.bounds, limits=problem.limits, on_progress=progress)
     return SizesReport(problem, result, record_largest_trace(problem, result))
 
 

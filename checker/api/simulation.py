@@ -91,9 +91,10 @@ def run_simulation(options: SimulateOptions, progress: ProgressLine | None = Non
         workload = Workload(**values)
         require_effective(workload, [loaded])
         variables = None if program or loaded.built_in else Snapshot(loaded.model)
-        metrics, seeds = simulate_seeds(loaded, workload, options.engine, options.runs, text_callback(progress))
+        show = text_callback(progress)
+        metrics, seeds, estimated = simulate_seeds(loaded, workload, options.engine, options.runs, show)
     changed = tuple(dict.fromkeys(variables.changed_paths())) if variables else ()
-    return SimulationResult(loaded, workload, options.engine, options.runs, metrics, seeds, changed)
+    return SimulationResult(loaded, workload, options.engine, options.runs, metrics, seeds, changed, estimated)
 
 
 @explain_arguments

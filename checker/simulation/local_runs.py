@@ -19,6 +19,7 @@ from precede.checker.core.job_result import JobResult
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.loading.prints import redirect_stdout_to_stderr
 from precede.checker.core.loading.user_code import format_exception
+from precede.checker.core.packet_sizes import describe_estimates
 from precede.checker.core.property_records import INTEGRITY
 from precede.checker.imports.scope import enter_scope
 from precede.checker.render.report import format_table
@@ -32,6 +33,8 @@ from .outcome import COMPONENT_METRICS, COUNTS, HEADERS_NOTE, Outcome, compute_r
 from .workload import Schedule, Workload, generate_schedule
 
 SUMMED_METRICS = (*COUNTS, "evaluated", "runs_cut_off", "copies", "sends", "deliveries", "kernel_seconds")
+ESTIMATED = "estimated"
+"""Among the metrics of one run: the measures of size that the model has left to an estimate."""
 NO_SENDS = (
     "\nNo send fell into the time in which every process is measured, so there is no figure per send: measure more "
     "copies (--measured)."
@@ -52,6 +55,8 @@ class SimulationResult(JobResult):
     seeds_with_violations: list[int]
     changed_variables: tuple[str, ...] = ()
     """The variables outside the processes' states that the runs have changed."""
+    estimated: frozenset[str] = frozenset()
+    """The measures of size that the model has left to an estimate."""
     trace = None
 
     @property
@@ -89,6 +94,7 @@ class SimulationResult(JobResult):
             yield from (append_restrictions(self._state_verdict(), self.restrictions), "")
         yield from format_table([[name, _format_figure(value)] for name, value in self.figures.items()], right=[1])
         yield f"\n{HEADERS_NOTE}"
+        yield from (f"note: {note}" for note in describe_estimates(self.estimated))
         if not self.figures["sends"]:
             yield NO_SENDS
         if note := explain_missing_evidence(self.figures.get("evaluated"), self.workload.dependence):
@@ -143,8 +149,8 @@ def require_effective(load: Workload, models: Iterable[LoadedModel]) -> None:
 
 def simulate_seeds(
     loaded: LoadedModel, load: Workload, engine: str, runs: int, on_text: Callable[[str], None]
-) -> tuple[dict[str, Any], list[int]]:
-    """Simulate `runs` consecutive seeds from `load.seed`. Return the combined metrics and the seeds with a violation.
+) -> tuple[dict[str, Any], list[int], frozenset[str]]:
+    """Simulate `runs` seeds in turn. Return the combined metrics, the seeds with a violation, and what is estimated.
 
     Counts are summed, and means are averaged over the runs. After Ctrl-C, the metric `runs` is smaller than requested.
     """
@@ -163,7 +169,8 @@ def simulate_seeds(
             if not by_seed:
                 raise
     violating_seeds = [seed for seed, metrics in by_seed.items() if _has_violation(metrics)]
-    return _combine_metrics(list(by_seed.values())), violating_seeds
+    estimated = frozenset(name for metrics in by_seed.values() for name in metrics.pop(ESTIMATED, ()))
+    return _combine_metrics(list(by_seed.values())), violating_seeds, estimated
 
 
 def _has_violation(metrics: dict[str, Any]) -> bool:
@@ -217,8 +224,9 @@ def _simulate_model(loaded: LoadedModel, load: Workload, schedule: Schedule, tru
     if violations.never_delivered and has_joint_steps:
         raise ModelError(f"{loaded.name}: messages were never delivered, but a simulation takes no joint steps")
     metrics = compute_run_metrics(schedule, outcome, truth)
-    counts = violations._asdict()
+    counts: dict[str, Any] = violations._asdict()
     counts |= {"evaluated": simulation.recorder.evaluated, "runs_cut_off": int(simulation.is_cut_off)}
+    counts[ESTIMATED] = simulation.estimated
     return counts | {name: value for name, value in metrics.items() if name not in COMPONENT_METRICS}
 
 

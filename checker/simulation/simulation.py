@@ -23,9 +23,9 @@ import numpy as np
 
 from precede.checker.core.causal_past import MessageId, id_of
 from precede.checker.core.external import ExternalProgram
-from precede.checker.core.model_calls.contract import packet_size
 from precede.checker.core.model_calls.snapshots import PureModel
 from precede.checker.core.model_hooks import find_hooks
+from precede.checker.core.packet_sizes import measure_packet
 from precede.checker.core.protocols import AtomicDelivery
 from precede.checker.support.errors import ModelError, UsageError
 from precede.models import Message, Model, Packet, Signal, Step
@@ -72,6 +72,7 @@ class Simulation:
         _require_simulable(model, channel)
         self.model, self.schedule = model, schedule
         self.pure = PureModel(model)  # calls the model so that it cannot change a stored state
+        self.estimated: set[str] = set()  # the measures that the model has left to an estimate
         n = schedule.processes
         self.processes = {p: Process(self.pure.call("start", p, n)) for p in range(1, n + 1)}
         self.network = Network(schedule, is_fifo=channel == "fifo")
@@ -239,9 +240,10 @@ class Simulation:
         return InTransit(packet, signal=self.recorder.record_signal(now, packet, size))
 
     def measure_packet(self, packet: Packet | Signal) -> PacketSize:
-        """Return the size that the model reports for a packet."""
-        sizes = (packet_size(self.model, measure, packet, self.pure.is_mutable) for measure in ("units", "bytes"))
-        return PacketSize(*(UNKNOWN_SIZE if size is None else size for size in sizes))
+        """Return the size of a packet's header."""
+        sizes = {name: measure_packet(self.model, name, packet, self.pure.is_mutable) for name in ("units", "bytes")}
+        self.estimated.update(name for name, size in sizes.items() if size and size.is_estimated)
+        return PacketSize(*(size.value if size else UNKNOWN_SIZE for size in sizes.values()))
 
     def set_timer(self, now: float, p: int) -> None:
         """Start or cancel the timer of a program's process p, as its last reply requests. A running timer continues."""

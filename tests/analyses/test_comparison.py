@@ -169,7 +169,8 @@ def test_a_model_without_facts_and_sizes_is_compared_by_its_deliveries(tmp_path)
     file = tmp_path / "plain.py"
     file.write_text(MODEL_WITHOUT_SIZES)
     found = compare_named(f"{file}:Plain", "null", sends=2)
-    assert set(found.measures.values()) == {None} and found.complete and found.first_difference() is None
+    assert found.measures["facts"] is None and found.estimated == {"units", "bytes"} and found.complete
+    assert found.measures["bytes"].means == (0, 0) and found.first_difference() is None
 
 
 def test_a_stopped_comparison_is_incomplete():

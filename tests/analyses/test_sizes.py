@@ -87,13 +87,13 @@ def test_rendezvous_packets_are_measured():
     assert measure_sizes(calls, bounds).packets.count == len(contents)
 
 
-def test_signals_are_measured_apart_and_models_without_sizes_say_so():
+def test_signals_are_measured_apart_and_missing_sizes_are_estimated():
     calls, bounds = toy_calls_and_bounds(toys.Ack())
     found = measure_sizes(calls, bounds)
     contents = {t for state in iter_full_states(calls, bounds) for t in state.transit}
     kinds = Counter(type(t.packet) for t in contents)
     assert (found.packets.count, found.signals.count) == (kinds[Packet], kinds[Signal]) and kinds[Signal] > 0
-    assert found.packets.units is None and found.packets.bytes is None and found.largest is None
+    assert found.packets.units.estimated and found.packets.bytes.estimated
 
 
 def test_signals_are_measured_if_the_model_gives_their_size():
@@ -105,9 +105,9 @@ def test_signals_are_measured_if_the_model_gives_their_size():
             return packet.message.number
 
     found = measure_sizes(*toy_calls_and_bounds(Sized()))
-    assert found.signals.bytes.mean == 7 and found.signals.units is None
+    assert found.signals.bytes.mean == 7 and found.signals.units.estimated
     assert (found.packets.units.largest, found.largest.measure, found.largest.size) == (2, "units", 2)
-    assert found.packets.bytes is None and len(found.largest.schedule) == 4  # the next send waits for the ack
+    assert found.packets.bytes.estimated and len(found.largest.schedule) == 4  # the next send waits for the ack
 
 
 @pytest.mark.parametrize("size", [-1, 1.5, None, True])
@@ -178,8 +178,8 @@ def test_estimates_fill_only_the_gaps_and_find_the_run_to_a_growing_header():
         def control_units(self, packet):
             return 5
 
-    found = measure_sizes(*toy_calls_and_bounds(Growing()), estimates=True)
+    found = measure_sizes(*toy_calls_and_bounds(Growing()))
     assert (found.packets.units.smallest, found.packets.units.largest) == (1, 2)
     assert (found.largest.size, len(found.largest.schedule)) == (len("tagabcnothingearlier") + 4, 2)
-    found = measure_sizes(*toy_calls_and_bounds(InUnits()), estimates=True)
+    found = measure_sizes(*toy_calls_and_bounds(InUnits()))
     assert (found.largest.measure, found.largest.size, found.packets.units.estimated) == ("units", 5, False)

@@ -18,9 +18,9 @@ import pytest
 
 import precede
 from precede.checker.cli import run
+from precede.checker.core.value_sizes import estimate_size
 from precede.checker.simulation.compare import figure, plan
 from precede.checker.simulation.compare.report import load_candidates
-from precede.checker.simulation.compare.value_sizes import estimate_size
 from precede.checker.simulation.study.claims import evaluate_claims
 from precede.checker.simulation.study.statistics import ResultRows
 from precede.checker.simulation.workload import Workload

@@ -13,12 +13,10 @@ from precede.checker.support.errors import ModelError, ModelTooLarge
 from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, Step
 from ..bounds import Bounds
 from ..identity import deduplicate, freeze
-from ..loading.prints import hold_back_prints
-from ..loading.user_code import format_exception, raise_if_stop
 from ..protocols import atomic, is_well_formed
 from .object_identity import ObjectIdentity
-from .snapshots import MAX_ALTERNATIVES, is_trusted
-from .values import copy_value, type_with_article
+from .snapshots import MAX_ALTERNATIVES
+from .values import type_with_article
 
 SIGNAL_METHOD = "a method signal(self, state, signal) that returns a Step"
 
@@ -280,24 +278,3 @@ def _is_fact(fact: Any, processes: range) -> bool:
 def _describe(value: Any) -> str:
     text = repr(value)
     return f"{type_with_article(value)} ({text if len(text) <= 60 else text[:57] + '...'})"
-
-
-def packet_size(model: Model, measure: str, packet: Packet | Signal, may_be_mutable: bool = True) -> int | None:
-    """Return the size of a packet or signal in `measure`, "units" or "bytes"; None if the model does not define it.
-
-    Raises ModelError if the model does not return a non-negative int.
-    """
-    method = f"{'control' if isinstance(packet, Packet) else 'signal'}_{measure}"
-    if getattr(type(model), method) is getattr(Model, method):
-        return None
-    try:
-        with hold_back_prints(method):
-            size = getattr(model, method)(copy_value(packet) if may_be_mutable and not is_trusted(model) else packet)
-    except NotImplementedError:
-        return None
-    except BaseException as error:
-        raise_if_stop(error)
-        raise ModelError(f"{type(model).__name__}.{method} raised {format_exception(error)}") from error
-    if type(size) is not int or size < 0:
-        raise ModelError(f"{type(model).__name__}.{method} returned {size!r}; return a size, an int of at least 0")
-    return size

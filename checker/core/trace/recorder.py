@@ -24,8 +24,8 @@ from ..identity import shape_of
 from ..loading.digest import model_digest
 from ..loading.user_code import format_exception
 from ..model_calls import ModelCalls
-from ..model_calls.contract import packet_size
 from ..model_calls.values import named_fields
+from ..packet_sizes import read_declared_size
 from ..properties import UserProperty
 from ..report_limit import ReportTimeIsUp, optional_report_part
 from ..result import Counterexample, Schedule
@@ -163,8 +163,8 @@ def _record_packet(model: Model, transit: Transit, is_rendezvous: bool, classes:
         to=packet.to,
         message=transit.message,
         control=encode(packet.control, classes=classes),
-        units=packet_size(model, "units", packet),
-        bytes=packet_size(model, "bytes", packet),
+        units=read_declared_size(model, "units", packet),
+        bytes=read_declared_size(model, "bytes", packet),
         met=is_rendezvous,
         carries=tuple(sorted(sent.id for sent in transit.carried)),
     )

@@ -23,6 +23,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from precede.checker.core.loading import LoadedModel
+from precede.checker.core.value_sizes import NUMBER_BYTES, estimate_size
 from precede.models import Model, Packet, Signal
 from precede.models.sa import SA
 from ..compiled.event_loop import BYTES, SENT
@@ -33,7 +34,6 @@ from ..outcome import COUNTS, Outcome
 from ..recorder import PacketSize
 from ..simulation import InTransit, Simulation
 from ..workload import Floats, Schedule, Workload
-from .value_sizes import NUMBER_BYTES, estimate_size
 
 MAX_CHECKED_MESSAGES = 100_000
 """The most messages for which the delivery order is checked; the check needs quadratic memory."""
@@ -83,7 +83,6 @@ class MeasuredSimulation(Simulation):
         self.remaining_samples, self.on_progress = deque(memory_samples), on_progress
         self.memory: list[float] = []  # the mean bytes per process at each sample
         self.measuring_seconds = 0.0  # the CPU time of sampling, which is no cost of the algorithm
-        self.has_estimated = False  # whether the model has left the size of some packet to an estimate
         self.period, self.estimated_bytes = period, 0
         self.estimated_memory: list[float] = []
 
@@ -97,7 +96,7 @@ class MeasuredSimulation(Simulation):
             counts=violations._asdict() | ({} if self.checks_order else {"causal_order_violations": None}),
             seconds=outcome.seconds - self.measuring_seconds,
             is_cut_off=self.is_cut_off,
-            are_bytes_estimated=self.has_estimated,
+            are_bytes_estimated="bytes" in self.estimated,
             evaluated=self.recorder.evaluated if self.checks_order else None,
             estimated_bytes=self.estimated_bytes,
             estimated_memory=self.estimated_memory,
@@ -135,12 +134,11 @@ class MeasuredSimulation(Simulation):
         return super().record_packet(now, packet)
 
     def measure_packet(self, packet: Packet | Signal) -> PacketSize:
-        """If the model does not report the packet's bytes, estimate them from its contents, as for a state."""
+        """Leave the time for this out of the model's processor time."""
+        started = time.thread_time()
         size = super().measure_packet(packet)
-        if size.bytes >= 0:
-            return size
-        self.has_estimated = True
-        return size._replace(bytes=estimate_size(packet.control))
+        self.measuring_seconds += time.thread_time() - started
+        return size
 
     def record_false_waits(self, now: float, p: int) -> None:
         """Do nothing: a comparison does not report false (needless) waits."""

@@ -14,12 +14,12 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from precede.checker.core.loading import LoadedModel
+from precede.checker.core.packet_sizes import SIZE_RULE
 from precede.checker.support.files import escape_csv_formula
 from ..outcome import COUNTS, explain_missing_evidence
 from ..study.plotting import SENDER_BYTES_NOTE, format_estimate
 from ..study.statistics import Estimate, Row, estimate_mean
 from ..workload import Workload
-from .value_sizes import SIZE_RULE
 
 
 class Column(NamedTuple):

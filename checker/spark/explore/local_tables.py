@@ -15,7 +15,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from precede.checker.core.model_calls.contract import packet_size
+from precede.checker.core.packet_sizes import read_declared_size
 from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.search.explicit.steps.causal_pasts import past_of_deliveries
 from precede.checker.search.explicit.storage.tables import CRASHED_ID, Array, HeldLists, LocalStates, Pasts, Sends
@@ -113,8 +113,8 @@ class LocalTableWriter:
             "to": column(lambda copy: copy.to),
             "message": _name_messages(space.sends, space.packets.event[begin:end]),
             "control": column(lambda copy: value_to_json(copy.control), TEXT),
-            "units": column(lambda copy: packet_size(calls.model, "units", copy)),
-            "bytes": column(lambda copy: packet_size(calls.model, "bytes", copy)),
+            "units": column(lambda copy: read_declared_size(calls.model, "units", copy)),
+            "bytes": column(lambda copy: read_declared_size(calls.model, "bytes", copy)),
             "facts": column(count_facts),
             "violations": name_violations(space.packets.flags[begin:end], self.bits),
         }

@@ -20,7 +20,7 @@ from uuid import UUID
 
 import numpy as np
 
-from precede.checker.core.model_calls.values import attributes_of
+from .model_calls.values import attributes_of
 
 NUMBER_BYTES = 4
 """The least size of an integer, and the size of a tag such as a member of an enum. The papers count clocks so."""
@@ -32,7 +32,6 @@ FIXED_SIZES: tuple[tuple[Any, int], ...] = (
     (UUID, 16),
 )
 """The types whose values all have one size. Enums come first, because a member may also be an int or a string."""
-SIZE_RULE = "a number counts as 4 bytes or what it needs, a float as 8, and a string as its length in UTF-8"
 
 
 def estimate_size(value: Any) -> int:
