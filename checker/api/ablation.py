@@ -12,7 +12,9 @@ from precede.checker.core.problem_options import AnyModel, ProblemOptions, Prope
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.options import FilePath, Section, build_options, option, option_like, validate
 from precede.checker.support.output_kinds import TRACE
+from precede.checker.support.portable import use_workers
 from precede.checker.support.progress import STARTING, ProgressLine, text_callback
+from .check_options import CheckOptions
 from .job_outputs import guard_outputs
 from .jobs import LimitOptions, library_call, probe_folder
 
@@ -38,6 +40,7 @@ class AblateOptions(ProblemOptions):
     time_limit: float = option_like(
         LimitOptions, "time_limit", MAX_SECONDS, help="Stop each search after this many seconds."
     )
+    workers: int | None = option_like(CheckOptions, "workers", help="Use at most N processors.  [default: all]")
     trace_dir: str | Path | None = option(
         None,
         "Write every shortest counterexample as a trace into this folder.",
@@ -65,7 +68,8 @@ def run_ablation(options: AblateOptions, progress: ProgressLine | None = None) -
     show(STARTING)
     folder = None if options.trace_dir is None else Path(options.trace_dir)
     limits = Limits(options.max_states, options.time_limit)
-    return AblationReport(problem, bool(options.properties), limits, folder, show)
+    with use_workers(options.workers):
+        return AblationReport(problem, bool(options.properties), limits, folder, show)
 
 
 @explain_arguments
@@ -90,6 +94,7 @@ def ablate(
     max_states: int = MAX_STATES,
     time_limit: float = MAX_SECONDS,
     trace_dir: str | Path | None = None,
+    workers: int | None = None,
 ) -> AblationReport:
     """Remove each labelled step of a model in turn, and report what breaks without it.
 

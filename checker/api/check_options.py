@@ -79,8 +79,8 @@ _LIMITS = {"max_states", "memory_limit", "workers"}
 ACCEPTED = {
     Mode.SILENCE: _COMMON | _LIMITS | {"silence", "groups", "self_addressed", "answer_limit"},
     Mode.SIZES: _BOUNDS_AND_FAULTS | _PROGRAM | _LIMITS | {"sizes", "merge_states"},
-    Mode.Z3: _COMMON | {"engine", "steps", "properties"},
-    Mode.DIRECTED: _BOUNDS_AND_FAULTS | _PROGRAM | {"search", "runs", "seed", "properties", "possible"},
+    Mode.Z3: _COMMON | {"engine", "steps", "properties", "workers"},
+    Mode.DIRECTED: _BOUNDS_AND_FAULTS | _PROGRAM | {"search", "runs", "seed", "properties", "possible", "workers"},
 }
 """The fields that each special mode uses. It refuses the others, so that no option is silently ignored."""
 PROGRAM_FIELDS = ("program", "merge_states", "black_box", "timers", "atomic", "answer_limit")

@@ -21,6 +21,7 @@ from precede.checker.support.options import (
     validate,
 )
 from precede.checker.support.output_kinds import TRACE
+from precede.checker.support.portable import use_workers
 from precede.checker.support.progress import ProgressLine, text_callback
 from .job_outputs import guard_outputs
 from .jobs import library_call, probe_folder
@@ -39,6 +40,7 @@ class ClaimProofOptions:
     seeds: int = option_like(ProveOptions, "seeds")
     time_limit: float | None = option_like(ProveOptions, "time_limit")
     smt2: str | Path | None = option_like(ProveOptions, "smt2")
+    workers: int | None = option_like(ProveOptions, "workers")
     condition_limit: float | None = option(
         None,
         "For claims: leave a verification condition open after this time with one seed.",
@@ -73,7 +75,7 @@ def run_claim_proofs(options: ClaimProofOptions, progress: ProgressLine | None =
     # A false claim describes its counterexample by arguments of `precede check`, which only the command line can parse.
     parse_problem = problem_parsers[-1]
     try:
-        with exclusive_solver():  # Z3 serves one thread at a time
+        with use_workers(options.workers), exclusive_solver():  # Z3 serves one thread at a time
             proofs.run(options.condition_limit, text_callback(progress), folder, parse_problem, options.time_limit)
     except PrecedeError as error:
         error.report = proofs
@@ -99,6 +101,7 @@ def prove_claims(
     condition_limit: float | None = None,
     traces: str | Path | None = None,
     formulas: bool = False,
+    workers: int | None = None,
 ) -> ClaimProofs:
     """Let Z3 check the proofs of the papers' claims that come with precede, such as "C-KS-T4"; by default all.
 

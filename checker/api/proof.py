@@ -18,9 +18,11 @@ from precede.checker.core.problem_options import ProblemOptions, Property, add_i
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import Integer, Section, build_options, option, option_like, validate
+from precede.checker.support.portable import use_workers
 from precede.checker.support.progress import ProgressLine, text_callback
 from precede.checker.support.verdicts import Verdict
 from precede.models import Model
+from .check_options import CheckOptions
 from .job_outputs import guard_outputs
 from .jobs import LimitOptions, translate_os_errors
 from .results import Checked, save_trace
@@ -84,6 +86,7 @@ class ProveOptions:
     )
     effort: int = option(1, "Multiply the resource limits by N before the result is open.", Integer(1, MAX_EFFORT), "N")
     time_limit: float | None = option_like(LimitOptions, "time_limit")
+    workers: int | None = option_like(CheckOptions, "workers", help="Use at most N processors.  [default: all]")
     smt2: str | Path | None = option(
         None, "Write each verification condition into this folder, as an SMT-LIB file.", metavar="DIR"
     )
@@ -135,7 +138,7 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Ou
         prepare_folder(options.smt2)
     if progress and (refusal := find_unprovable([*problem.properties, *hints])):
         progress.log(f"{refusal}. Meanwhile, precede looks for a violation; Ctrl-C skips this")
-    with exclusive_solver(), hinting_at_self_messages(problem):
+    with use_workers(options.workers), exclusive_solver(), hinting_at_self_messages(problem):
         outcome = prove_model(
             problem, hints, seeds=options.seeds, effort=options.effort, seconds=options.time_limit,
             on_text=text_callback(progress), may_lower_sends=options.sends is None, keep_induction=True,
@@ -230,6 +233,7 @@ def prove(
     formulas: bool = False,
     verbose: bool = False,
     rule: bool = False,
+    workers: int | None = None,
 ) -> Theorem:
     """Prove a model for any number of processes and messages, or say why not.
 

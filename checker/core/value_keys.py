@@ -130,7 +130,7 @@ class KeyCodec:
     def _encode_form(self, form: Hashable, guess: bytes | None) -> bytes:
         """Return the key of a canonical form, the slow way. Cache it, unless the `guess` finds it anyway."""
         if (key := self._keys_by_form.get(form)) is None:
-            key = marshal.dumps(self._build_tree(form), MARSHAL_VERSION)
+            key = _marshal_tree(self._build_tree(form))
             if key != guess and len(key) <= MAX_CACHED_KEY_BYTES:
                 if len(self._keys_by_form) >= self._max_cached:
                     self._keys_by_form.clear()
@@ -156,7 +156,7 @@ class KeyCodec:
             items = self._build_trees([*frozenset.__iter__(form)])
             if not any(map(_is_tagged, items)):
                 return frozenset(items)
-            return self._tags[_SET], *sorted(items, key=lambda item: marshal.dumps(item, MARSHAL_VERSION))
+            return self._tags[_SET], *sorted(items, key=_marshal_tree)
         if not form or type(shape := form[0]) is not Shape:
             items = self._build_trees(form)
             return (self._tags[_TUPLE], *items) if any(map(_is_tagged, items)) else tuple(items)
@@ -272,3 +272,13 @@ def _is_own_tree(level: Sequence[Any]) -> bool:
         if not (level := get_referents(*level)):
             return True
     return False
+
+
+def _marshal_tree(tree: Any) -> bytes:
+    """Return the bytes of a tree. `marshal` knows all its types, so only its size can make it unmarshallable."""
+    try:
+        return marshal.dumps(tree, MARSHAL_VERSION)
+    except ValueError as error:
+        if "unmarshallable" in str(error):
+            raise MemoryError from None
+        raise

@@ -61,7 +61,10 @@ VALUES = {
 """The value with which an option is tried, where the one that its type suggests would not do."""
 
 OBSERVED = {
-    "precede.checker.api.model_check:use_workers": lambda workers: workers,
+    **{
+        f"precede.checker.api.{module}:use_workers": lambda workers: workers
+        for module in ("model_check", "proof", "claim_proofs", "ablation")
+    },
     "precede.checker.core.loading.model_frames:limit_calls": lambda seconds, find_frames: seconds,
     "precede.checker.core.limits:LimitMonitor.__init__": lambda self, limits, *_, **__: (
         limits.seconds is None,

@@ -44,11 +44,11 @@ def prove(
     exit code is 0 when none is open, and 3 when one is, or when Ctrl-C or --time-limit ended the work.
     """
     if not any(map(_is_model_name, ids)):
-        time_limit = model_values.pop("time_limit")  # the only one of them that claims take too
+        limits = {name: model_values.pop(name) for name in ("time_limit", "workers")}  # claims take these too
         reject_options("a model, such as rst or my_algorithm.py:Mine", "trace_target", "open", *model_values)
         claims = ClaimProofOptions(
-            ids=ids, seeds=seeds, time_limit=time_limit, smt2=smt2, condition_limit=condition_limit, traces=traces,
-            formulas=formulas,
+            ids=ids, seeds=seeds, smt2=smt2, condition_limit=condition_limit, traces=traces, formulas=formulas,
+            **limits,
         )  # fmt: skip
         return _prove_claims(claims, json_target)
     if len(ids) > 1:

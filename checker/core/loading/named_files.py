@@ -28,6 +28,7 @@ from ..code.bytecode import get_code, nested_code, original_code, restore_code
 from ..code.reach import NamedCode, is_user_module
 from .labels import ModuleLabels, instrument
 from .prints import redirect_stdout_to_stderr, user_code_lock
+from .slow_files import announce_slow_load
 from .user_code import error_line, format_exception, raise_if_stop
 
 _model_scopes: dict[int, Scope] = {}
@@ -74,7 +75,8 @@ def run_file(path: Path, companions: Sequence[object] = ()) -> UserFile:
     with redirect_stdout_to_stderr():
         _remove_probes()
         try:
-            module = import_file(path, scope)
+            with announce_slow_load(path):
+                module = import_file(path, scope)
         except OutdatedModule as refusal:
             raise UsageError(f"{path}: {refusal}") from None
         except BaseException as error:

@@ -43,7 +43,7 @@ from precede.checker.support.errors import CallDoesNotReturn, UsageError
 from precede.checker.support.native.kernels import compilation_notes
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.progress import Progress
-from precede.checker.support.stop_reason import OUT_OF_MEMORY
+from precede.checker.support.stop_reason import OUT_OF_MEMORY, StopReason, reason_of
 from precede.checker.support.verdicts import Verdict
 from .checks.local_checks import DEADLOCK
 from .checks.property_monitors import MINIMALITY_PARTS, Properties, assign_bits
@@ -133,6 +133,8 @@ def explore(
         restrictions = _name_endless_runs(run)
         watch.finished = True
         stopped = None if run.complete else watch.reason or "every requested property is decided"
+        if stopped and reason_of(stopped) is StopReason.MEMORY:
+            stopped += space.caller.describe_growth()
         results = [_decide_property(run, property_name(item), bits, cycles) for item in properties]
         # A property that no reached local state has put to the test is "incomplete" rather than "holds".
         is_reached = space.locals.reached[: int(space.locals.size[0])] != 0

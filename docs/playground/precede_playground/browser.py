@@ -67,4 +67,5 @@ sys.path.remove("")  # as for the installed command, a file such as random.py hi
 sys.dont_write_bytecode = True
 gc.set_threshold(*cli.GC_THRESHOLDS)
 notice_handlers.append(lambda notice: print(notice, file=sys.stderr))
+notice_handlers.append(lambda notice: terminal.show_progress(notice))  # the report appears only at the end
 warnings.showwarning = lambda message, *_, **__: print(f"precede: {message}", file=sys.stderr)

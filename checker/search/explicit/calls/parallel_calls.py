@@ -33,6 +33,7 @@ from precede.checker.core.scenario import Scenario
 from precede.checker.core.value_keys import UnknownTag
 from precede.checker.support.errors import ImpureModel
 from precede.checker.support.portable import can_fork, cpu_count, current_memory
+from precede.checker.support.progress import format_bytes
 from ..storage.tables import Array
 from .call_results import ResultBlock, ResultStore
 
@@ -40,6 +41,9 @@ if TYPE_CHECKING:
     from precede.checker.support.pool_worker import Handler
     from precede.checker.support.process_pool import ProcessPool, Task
 
+METHODS = ("`receive` or `signal`", "`send`", "`internal` or `optional`")
+"""The methods that the first three kinds of call below run."""
+HUGE_STATE_BYTES = 2**20
 RECEIVE, SEND, INTERNAL_CALL, FACTS = range(4)
 """The kinds of call. FACTS asks which messages a state or copy says must still reach whom. A request begins with a
 model state; for RECEIVE and FACTS a copy follows (-1: none)."""
@@ -155,6 +159,7 @@ class ParallelCaller:
         self._forks = self._spawns = 0
         """How often workers were started in each way."""
         self._seconds_here, self._calls_here = 0.0, 0  # of the calls made in this process
+        self._largest_state = 0, SEND  # its bytes, and the kind of call that has returned it
         self._seconds_per_call: dict[int, float] = {}  # by the kind of call
         self._spawned_blocks: Counter[bool] = Counter()
         """The numbers of merged blocks of spawned workers, by `_has_alternatives`."""
@@ -176,9 +181,11 @@ class ParallelCaller:
         """Store the results of a batch, and return what `StateSpace.make_calls` does; None if interrupted."""
         while batch.marks:
             self._space.calls.add_marks(batch.marks.pop(0))
+        states = self._space.model.states.keys
         while (done := batch.done) < len(batch.requests):
             if batch.pool and batch.pool.is_stopped:
                 batch.blocks.clear()
+            known = len(states)
             if batch.blocks or self._share(batch, done, is_urgent=True):
                 block = batch.blocks.popleft()
                 size = block.size
@@ -188,9 +195,18 @@ class ParallelCaller:
                 part = self._call_here(batch.kind, batch.requests[done : done + size], interrupted)
             if part is None:
                 return None
+            size_of_state = max(map(len, states[known:]), default=0)
+            self._largest_state = max(self._largest_state, (size_of_state, batch.kind))
             batch.values += part
             batch.done += size
         return batch.values
+
+    def describe_growth(self) -> str:
+        """Return a clause to append to a lack of memory, if a single state has become huge; else ""."""
+        size, kind = self._largest_state
+        if size < HUGE_STATE_BYTES:
+            return ""
+        return f", and one state keeps growing: {METHODS[kind]} returned one of {format_bytes(size)}"
 
     def collect(self, batch: CallBatch) -> None:
         """Do the part of `finish` that neither waits nor calls the model: merge the first blocks, if they are ready.
