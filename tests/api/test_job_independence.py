@@ -8,8 +8,8 @@ import pytest
 
 BASE = {"imports", "support", "core", "search", "render"}
 FRONT_ENDS = {
-    "api", "api.check_modes", "api.check_options", "api.jobs", "api.model_check", "api.paper_notes", "api.results",
-    "cli", "cli.commands", "cli.commands.check", "cli.supervisor",
+    "api", "api.beyond_bound", "api.check_modes", "api.check_options", "api.job_outputs", "api.jobs", "api.model_check",
+    "api.paper_notes", "api.results", "cli", "cli.commands", "cli.commands.check", "cli.supervisor",
 }  # fmt: skip
 SHARED_BY_COMMANDS = ("cli.common", "cli.help")
 

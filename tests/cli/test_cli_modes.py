@@ -20,7 +20,7 @@ def run_and_capture(line, capsys):
     ("line", "reason"),
     [
         ("check ks --steps 3", "--steps needs --engine z3"),
-        ("check ks --runs 3", "--runs needs --search directed"),
+        ("check ks --runs 3 --no-strict", "--runs cannot be used with --no-strict"),
         ("check ks --engine z3 --lose 1", "--lose cannot be used with --engine z3"),
         ("check ks --engine z3 --steps 99", "--steps 99: give 1 to 40"),
         ("check ks --sizes --search dfs", "--search cannot be used with --sizes"),

@@ -143,7 +143,7 @@ def test_a_model_that_ends_python_does_not_decide_the_exit_code(ending, where, h
 
 
 def test_a_model_that_returns_gets_the_normal_exit_code(ending):
-    command = start_command("check", ending("nowhere", ""), "--sends", "1")
+    command = start_command("check", ending("nowhere", ""), "--sends", "1", "--no-strict")
     assert "holds" in command.communicate(timeout=60)[0]
     assert command.returncode == 0
 

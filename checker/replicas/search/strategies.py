@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from precede.checker.core.bounds import Bounds, ReplicaBounds
+from precede.checker.core.bounds import ReplicaBounds
 from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.problem import AUTO_SECONDS
 from precede.checker.search.deepening import AUTO_MEMORY_SHARE
@@ -55,6 +55,7 @@ def add_random_runs(
     The verdict is "incomplete" if a limit ends them, or if a violation in one cannot be confirmed.
     """
     result, sampler = outcome.result, Sampler(sampled, options)
+    assert isinstance(result.bounds, ReplicaBounds)
     monitor = _sample(sampler, replace(limits, states=None, spent=result.seconds), show)
     if sampler.counterexamples:
         found = _report_sample(sampler, options, monitor)
@@ -116,9 +117,8 @@ def _report_both(growth: Growth, sampler: Sampler, may_hang: bool) -> ReplicaOut
     return outcome
 
 
-def _describe_sample(sampler: Sampler, exhaustive: Bounds) -> list[str]:
+def _describe_sample(sampler: Sampler, exhaustive: ReplicaBounds) -> list[str]:
     """Return the notes on the random runs beside an exhaustive search of these bounds."""
-    assert isinstance(exhaustive, ReplicaBounds)
     sampled = sampler.problem
     runs = f"{counted(sampler.runs, 'random run')} of up to {sampled.bounds.sends} operations"
     if sampled.bounds.operations != exhaustive.operations:

@@ -65,6 +65,14 @@ def keep_causal_past(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     yield bounds, tuple(reversed(kept))
 
 
+def silence_sender(bounds: Bounds, script: Script) -> Iterator[Candidate]:
+    """Remove all messages of one process."""
+    sends = [(intent.event.process, intent.send_id) for intent in script if isinstance(intent.event, SendEvent)]
+    for process in sorted({sender for sender, _ in sends}):
+        removed = {send_id for sender, send_id in sends if sender == process}
+        yield bounds, tuple(intent for intent in script if intent.send_id not in removed)
+
+
 def remove_receipts(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     """Remove receipts, but no send and not the last event: half of them, then a quarter, and so on down to one."""
     receipts = [index for index, intent in enumerate(script[:-1]) if isinstance(intent.event, ReceiveEvent)]
@@ -142,7 +150,9 @@ REDUCTIONS: tuple[Reduction, ...] = (
     lower_alternative,
 )
 """The reductions, in the order in which they are tried. Each yields smaller candidates."""
-LONG_RUN_REDUCTIONS = (keep_causal_past, remove_process, remove_messages, remove_receipts, *REDUCTIONS[1:])
+LONG_RUN_REDUCTIONS = (
+    keep_causal_past, remove_process, silence_sender, remove_messages, remove_receipts, *REDUCTIONS[1:]
+)  # fmt: skip
 """Those for runs of many processes or sends. A counter that wraps needs all its sends, but few receipts."""
 
 

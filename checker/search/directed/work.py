@@ -1,8 +1,8 @@
 """Counts the work of sampled runs without a clock, so that a busy machine takes the same runs.
 
-One *unit of sampling work* is about what a step of a quick run costs, or the call of a small model. The price of a call
-grows with the items that precede must copy and compare, and with the lines that the model executes. Measuring these is
-slow, so most calls are charged as much as the last measured call of their method.
+One *unit of sampling work* is about what a step of a quick run costs without its calls of the model. The price of a
+call grows with the items that precede must copy and compare, and with the lines that the model executes. Measuring
+these is slow, so most calls are charged as much as the last measured call of their method.
 """
 
 from __future__ import annotations
@@ -19,8 +19,10 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
 
-ITEMS_PER_WORK, LINES_PER_WORK = 70, 300
-LARGE_ITEMS = 600
+CALL_WORK, ITEMS_PER_WORK, LINES_PER_WORK = 2, 85, 300
+CONTAINER_ITEMS = 3
+"""A container or an object counts as so many further items: Python code visits it, but C its numbers."""
+LARGE_ITEMS = 900
 """Beyond so many items the price grows quadratically. Many calls of a moderate size find more than a few huge ones."""
 MAX_INTERVAL = 17
 """The most calls of a method from one measurement to the next. A prime avoids meeting the same phase of every round."""
@@ -28,7 +30,7 @@ FAST_GROWTH = 1.5
 """If the items have grown by this factor, the next call is measured too. Nested headers double with each message."""
 REPETITIONS = 3
 """A call costs so many times as much if precede repeats them all, to test that the model is deterministic."""
-CHECKED_LARGE_ITEMS = 200
+CHECKED_LARGE_ITEMS = 280
 """`LARGE_ITEMS` for a call that is repeated, as the first ones of every model are. Its results are compared in full."""
 
 
@@ -41,14 +43,14 @@ class _Price:
     items: int = 0
     interval: int = 1
     next_call: int = 0
-    work: float = 1.0
+    work: float = CALL_WORK
 
     def set_items(self, items: int, large_items: int) -> None:
         """Record the items of the latest call, and compute the `work`."""
         self.interval = 1 if items > FAST_GROWTH * self.items else min(2 * self.interval, MAX_INTERVAL)
         self.items, self.next_call = items, self.calls + self.interval
         # The larger of the two, and not their sum: the lines can vary with the order of a set, and seldom matter.
-        self.work = 1 + max(items / ITEMS_PER_WORK + (items / large_items) ** 2, self.lines // LINES_PER_WORK)
+        self.work = CALL_WORK + max(items / ITEMS_PER_WORK + (items / large_items) ** 2, self.lines // LINES_PER_WORK)
 
 
 class MeteredCalls(ModelCalls):
@@ -108,7 +110,8 @@ def _count_items(root: object) -> int:
     while stack:
         value, parts = stack.pop()
         if parts is not None:
-            counts[id(value)] = len(parts) + sum([counts.get(id(part), 0) for part in parts])
+            own = len(parts) + CONTAINER_ITEMS if parts else 0
+            counts[id(value)] = own + sum([counts.get(id(part), 0) for part in parts])
         elif id(value) not in counts and not isinstance(value, type | FunctionType | ModuleType):
             counts[id(value)] = 0  # for a cycle
             stack.append((value, parts := gc.get_referents(value)))

@@ -1,5 +1,6 @@
 """Browser tests of what a laptop's screen shows of a run: the layout, the notation, the waits and the keyboard."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,7 @@ from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.scenario import parse_scenario
+from precede.checker.core.trace.data import BEYOND_SOURCE
 from precede.checker.output.viewer import build_document
 from precede.checker.output.viewer.comparison import build_view
 from precede.checker.output.viewer.example_run import build_example_document
@@ -79,10 +81,10 @@ def test_the_redundant_entry_is_marked_and_a_removed_one_says_why(opened, ks):
     assert text(browser, ".line[aria-current] code").endswith("# SND(3)")
 
 
-@pytest.mark.samples
 def test_a_run_beyond_the_bound_says_so_and_shows_the_dropped_entry(opened):
     model = f"{MAILROOM}:SmallTray"
-    browser = opened(build_document(check(model, sends=2, strict=True).trace, model=model, ahead=0))
+    trace = replace(check(model, search="directed", sends=12, runs=50).trace, source=BEYOND_SOURCE)
+    browser = opened(build_document(trace, model=model, ahead=0))
     assert "lies outside the bound" in text(browser, "body") and texts(browser, ".state .gone") == ["1.2"]
     assert "mailroom.py:68" in text(browser, ".deciding") and "mailroom.py:4" not in text(browser, ".deciding")
     assert texts(browser, ".state .new") == ["1"] and not find(browser, ".state .tested-part")
