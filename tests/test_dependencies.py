@@ -159,7 +159,8 @@ def test_the_z3_of_each_other_system_decides_all_written_theorems(tmp_path):
     # Python looks in the current folder first, so the commands import that Z3.
     version = output(sys.executable, "-c", "import z3; print(z3.get_version_string())", cwd=tmp_path)
     assert version.strip() in pin.specifier
-    output(sys.executable, "-m", "precede", "prove", "--seeds", "1", cwd=tmp_path)  # 3 if one stays open
+    table = output(sys.executable, "-m", "precede", "prove", "--seeds", "1", cwd=tmp_path, code=12)  # some are false
+    assert " is open: " not in table
 
 
 def test_the_lock_file_pins_an_allowed_version_of_every_dependency():

@@ -150,7 +150,7 @@ def test_a_simulation_begins_with_its_violations_or_restrictions():
             return ()
 
     result = precede.simulate("null", **SHORT)
-    assert (str(result).splitlines()[0], result.exit_code) == ("violated: 66 early deliveries in 1 run", 0)
+    assert (str(result).splitlines()[0], result.exit_code) == ("violated: 66 early deliveries in 1 run", 12)
     assert str(precede.simulate("rst", **SHORT)).split()[0] == "runs"
     assert stated(precede.simulate(WithJoint, **SHORT)) == ["joint steps were not taken"]
     compiled = precede.simulate("rst", engine="kernel", **SHORT)
@@ -161,11 +161,6 @@ def test_a_comparison_names_its_compiled_forms_and_their_stand_in():
     result = precede.study_compare(["rst"], processes=[101], seeds=1, warmup=1, measured=2)
     assert result.json["restrictions"] == [line for line in str(result).splitlines() if line.startswith("rst: ")]
     assert [clause.split()[-1] for clause in result.restrictions] == ["model)", "jang"]
-
-
-def test_a_repair_by_waiting_says_that_the_delivery_was_not_checked():
-    result = precede.replay(precede.check("null", sends=2).trace, model="rst", expect_fixed=True)
-    assert (result.exit_code, stated(result)) == (0, ["whether it is ever delivered was not checked"])
 
 
 def test_csv_keeps_all_digits():

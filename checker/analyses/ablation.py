@@ -26,7 +26,7 @@ from precede.checker.core.loading.user_code import execute_module, format_except
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_calls.hidden_state import find_label_owners
 from precede.checker.core.problem import STATE_SEARCH, Problem
-from precede.checker.core.properties import UserProperty, property_name
+from precede.checker.core.properties import UserProperty, add_integrity, property_name, select_properties
 from precede.checker.core.property_records import (
     AGREEMENT,
     CAUSAL_ORDER,
@@ -140,7 +140,7 @@ class Ablation:
         self.bases = list(by_module.values())
         """A base class for each other file from which the model inherits steps. Those are not removed."""
         self.checked = properties
-        """The properties to check. `run_baseline` drops those that the model violates already."""
+        """The properties to check. `run_baseline` drops those that have nothing to check."""
         self.measures_sizes = measures_sizes
         self.size: MeanSize | None = None
         """The mean size of packets with all steps; None if it is not known."""
@@ -151,10 +151,12 @@ class Ablation:
     def run_baseline(self, on_progress: OnProgress = None) -> Result:
         """Explore the unchanged model. There is no time limit, because this first search may compile kernels.
 
-        Properties that it violates are not checked again. Raises UsageError if no property remains.
+        Properties that have nothing to check are dropped. Raises UsageError if no property remains.
         """
         limits = Limits(self.limits.states)
         result = self._explore(self.calls, on_progress, limits)
+        if result.verdict == Verdict.VIOLATED:
+            return result
         if self.measures_sizes and result.complete:
             size, stopped = measure_mean_size(self.calls, self.bounds, limits, on_progress)
             self.size = size if stopped is None and size.bytes is not None else None
@@ -279,16 +281,18 @@ class Ablation:
 
 
 def default_properties(calls: ModelCalls) -> tuple[str, ...]:
-    """Return what an ablation checks by default: three basic properties, and others that the model claims."""
-    basic = (CAUSAL_ORDER.name, INTEGRITY.name, DELIVERY.name)
-    implied = (FIFO_ORDER.name, AGREEMENT.name)  # without crashes, by CausalOrder and Delivery
+    """Return what an ablation checks by default: the properties of a check that say something of their own."""
+    checked = add_integrity(select_properties((), calls.model, faulty=any(calls.bounds.faults)), calls.model)
+    basic = tuple(name for name in (CAUSAL_ORDER.name, INTEGRITY.name, DELIVERY.name) if name in checked)
+    # Without crashes, these two follow from CausalOrder and Delivery.
+    implied = (FIFO_ORDER.name, AGREEMENT.name) if CAUSAL_ORDER.name in basic else ()
     more = (name for name in RECORDS if name in type(calls.model).claims and name not in (*basic, *implied))
     return (*basic, *(name for name in more if name != MINIMALITY.name or calls.has_facts()))
 
 
 def is_unusable(baseline: PropertyResult) -> bool:
     """Return whether a property cannot show the effect of a removal, given its result with all steps."""
-    return baseline.verdict in (Verdict.VIOLATED, Verdict.NOT_APPLICABLE) or bool(baseline.empty)
+    return baseline.verdict == Verdict.NOT_APPLICABLE or bool(baseline.empty)
 
 
 def join_notes(*notes: str) -> str:

@@ -6,26 +6,28 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from rich.text import Text
 
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import MeasurementResult
 from precede.checker.core.limits import Limits
 from precede.checker.core.packet_sizes import describe_estimates
 from precede.checker.core.problem import Problem
-from precede.checker.core.result import Result
-from precede.checker.core.trace import record_trace, write_trace
-from precede.checker.render.report import describe_bounds, format_readings, format_table
-from precede.checker.support.errors import HOLDS, INCOMPLETE, ConfigurationError, ModelError
+from precede.checker.core.trace import Trace, record_trace, write_trace
+from precede.checker.render.report import describe_bounds, fit_lines, format_readings, format_table
+from precede.checker.search.outcome import CheckOutcome
+from precede.checker.support.errors import ConfigurationError, ModelError
 from precede.checker.support.formats import ABLATION
 from precede.checker.support.progress import Progress, format_progress
 from precede.checker.support.verdicts import Verdict
 from .ablation import Ablation, AblationResult, default_properties, is_unusable
 from .joint_ablation import add_joint_purposes
+
+NOTHING_REMOVED = "no step was taken out, since the model is wrong with all of them"
 
 
 class _Row(NamedTuple):
@@ -40,14 +42,12 @@ class _Row(NamedTuple):
         return self.step, self.purpose, self.counterexamples, self.states, self.statements
 
 
-class AblationReport(JobResult):
+class AblationReport(MeasurementResult):
     """Runs the searches of `precede ablate`, each within `limits`, and holds their results.
 
     Without `keeps_properties`, the default properties of an ablation replace those of the problem, and packets are
     measured too. Counterexamples are written into `trace_folder` as they are found.
     """
-
-    trace = None
 
     def __init__(
         self, problem: Problem, keeps_properties: bool, limits: Limits, trace_folder: Path | None,
@@ -59,20 +59,32 @@ class AblationReport(JobResult):
         properties = problem.properties if keeps_properties else default_properties(problem.calls)
         self.ablation = Ablation(problem.calls, problem.bounds, properties, limits, measures_sizes=not keeps_properties)
         self.baseline = self.ablation.run_baseline(lambda progress: on_text(format_progress(progress)))
-        self.notes = [*problem.notes, *self._general_notes()]
+        self._check = CheckOutcome(replace(problem, properties=properties), self.baseline, verbose=False)
+        self.notes = [*problem.notes, *([NOTHING_REMOVED] if self.failure_codes else self._general_notes())]
         self.trace_files: dict[str, dict[str, str]] = {}
         """The files that were written, by the label of the step and by property."""
         removals = []
-        for removal in self.ablation.ablate_each(self.baseline, show):
+        for removal in () if self.failure_codes else self.ablation.ablate_each(self.baseline, show):
             removals.append(removal)
             if trace_folder is not None:
                 self.trace_files[removal.step.label] = dict(self._write_traces(removal, trace_folder))
         self.removals = add_joint_purposes(self.ablation, removals, show)
 
     @property
-    def exit_code(self) -> int:
-        """3 if the purpose of a step is undecided, else 0."""
-        return exit_code(self.baseline, self.removals)
+    def failure_codes(self) -> list[int]:
+        """The code of `precede check` if the model is wrong with all its steps."""
+        return [self.baseline.exit_code] if self.baseline.verdict == Verdict.VIOLATED else []
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether the purpose of every step is decided."""
+        is_undecided = any(p.verdict == Verdict.INCOMPLETE for p in self.baseline.properties)
+        return not is_undecided and all(removal.complete for removal in self.removals)
+
+    @property
+    def trace(self) -> Trace | None:
+        """The counterexample of the model with all its steps, if it has one."""
+        return self._check.trace
 
     def as_json(self) -> Any:
         """Return the JSON object of `precede ablate`."""
@@ -90,8 +102,10 @@ class AblationReport(JobResult):
             notes=self.notes,
         )
 
-    def lines(self) -> list[Text]:
+    def lines(self) -> Sequence[str | Text]:
         """Return the table: what each step is needed for, and the lengths of the shortest counterexamples."""
+        if self.failure_codes:
+            return [*self._check.lines(), *fit_lines([f"note: {NOTHING_REMOVED}"])]
         baseline, model = self.baseline, self.ablation.model
         readings = f", readings {format_readings(baseline)}" if baseline.readings else ""
         verdicts = ", ".join(f"{p.name} {p.verdict}" for p in baseline.properties)
@@ -169,9 +183,3 @@ def describe_purpose(row: AblationResult) -> str:
         return "nothing alone"
     so_far = "" if row.complete else " at least"
     return f"{', '.join(row.needed_for)}{so_far}" if row.needed_for else "nothing at this bound"
-
-
-def exit_code(baseline: Result, found: list[AblationResult]) -> int:
-    """Return 0 if everything was explored, and 3 if a limit or Ctrl-C left something undecided."""
-    undecided = any(p.verdict == Verdict.INCOMPLETE for p in baseline.properties)
-    return INCOMPLETE if undecided or not all(result.complete for result in found) else HOLDS

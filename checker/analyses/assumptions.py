@@ -137,6 +137,12 @@ class Table:
         compared = [c for c in self.list_cells() if c.model not in unlisted]
         return [f"{c.model} {c.switch}" for c in compared if other.cells.get((c.model, c.switch)) != c]
 
+    def find_own_failures(self) -> list[Cell]:
+        """Return the cells with a violation under the channel that the model is made for, and without a fault."""
+        # The column of a fault keeps the model's own channel.
+        own = [(model, cell.bound.channel) for (model, switch), cell in self.cells.items() if switch == "loss"]
+        return [self.cells[key] for key in own if key in self.cells and self.cells[key].property]
+
     def find_unlisted_models(self, other: Table) -> list[str]:
         """Return the user's own models for which `other` has no cells. They are not compared."""
         return [model for model in self.models if model not in CATALOG and not other.get_row(model)]

@@ -13,13 +13,12 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.departures import readings_suffix
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import MeasurementResult
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.packet_sizes import describe_estimates
 from precede.checker.core.problem import Problem
 from precede.checker.core.trace import Trace
 from precede.checker.render.report import describe_bounds, format_table
-from precede.checker.support.errors import HOLDS, INCOMPLETE
 from precede.checker.support.formats import COMPARE
 from precede.checker.support.progress import counted
 from .comparison import Comparison, Difference, MeasureComparison, record_comparison
@@ -29,7 +28,7 @@ NOTHING_COMPARED = "no message was sent in any run that both allow, so nothing w
 NOTHING_DELIVERED = "neither of the two ever delivers a message, so equal deliveries say nothing"
 
 
-class ComparisonReport(JobResult):
+class ComparisonReport(MeasurementResult):
     """The output of `precede compare`. `traces` has a shortest run for each (measure, side that has more).
 
     `trace` is the run to the most important difference (deliveries before facts before sizes), and `explanation` says
@@ -50,9 +49,9 @@ class ComparisonReport(JobResult):
             self.notes.append(NOTHING_DELIVERED if comparison.copies else NOTHING_COMPARED)
 
     @property
-    def exit_code(self) -> int:
-        """0 if the whole bound was explored and a copy was compared, else 3."""
-        return HOLDS if self.comparison.complete and self.comparison.copies else INCOMPLETE
+    def is_complete(self) -> bool:
+        """Whether the whole bound was explored, and there were copies and deliveries to compare."""
+        return bool(self.comparison.complete and self.comparison.copies and self.comparison.delivers)
 
     def lines(self) -> Iterator[Text]:
         """Yield the models, the bound, the table, and a shortest run to each kind of difference."""

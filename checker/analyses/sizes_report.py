@@ -11,14 +11,13 @@ from typing import Any
 
 from rich.text import Text
 
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import MeasurementResult
 from precede.checker.core.packet_sizes import ESTIMATE_RULES
 from precede.checker.core.problem import Problem
 from precede.checker.core.trace.data import Trace, format_message_id
 from precede.checker.core.trace.recorder import record_trace
 from precede.checker.render.report import describe_bounds, fit_lines, format_table
 from precede.checker.render.run_report import counterexample_lines
-from precede.checker.support.errors import HOLDS, INCOMPLETE
 from precede.checker.support.formats import SIZES
 from .sizes import NO_SIZE, PacketSizes, SizeResult
 
@@ -26,7 +25,7 @@ NOTHING_MEASURED = "no packet was in transit in any run, so nothing was measured
 
 
 @dataclass(frozen=True)
-class SizesReport(JobResult):
+class SizesReport(MeasurementResult):
     """The result of `check --sizes`; `trace` is a shortest run to a largest packet."""
 
     problem: Problem
@@ -34,9 +33,9 @@ class SizesReport(JobResult):
     trace: Trace | None
 
     @property
-    def exit_code(self) -> int:
-        """3 if the search was stopped or no packet was measured, else 0."""
-        return HOLDS if self.result.complete and not self.result.is_empty else INCOMPLETE
+    def is_complete(self) -> bool:
+        """Whether the whole bound was explored, and a packet was measured."""
+        return self.result.complete and not self.result.is_empty
 
     @property
     def notes(self) -> list[str]:

@@ -12,7 +12,7 @@ from typing import Any
 
 from rich.text import Text
 
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import MeasurementResult
 from precede.checker.core.problem import Problem
 from precede.checker.core.trace.data import Trace
 from precede.checker.render.report import describe_bounds, format_table
@@ -24,7 +24,7 @@ from .starvation import StarvationResult
 
 
 @dataclass(frozen=True)
-class SilenceReport(JobResult):
+class SilenceReport(MeasurementResult):
     """The result of `check --silence`."""
 
     problem: Problem
@@ -36,11 +36,14 @@ class SilenceReport(JobResult):
         return self.result.trace
 
     @property
-    def exit_code(self) -> int:
-        """As for Delivery: 11 or 13 if a silence need never end, else 3 if the search was stopped, else 0."""
-        if self.result.is_endless:
-            return STUCK if self.result.is_stuck else UNFAIR_CYCLE
-        return INCOMPLETE if self.result.stopped else HOLDS
+    def failure_codes(self) -> list[int]:
+        """As for Delivery: 11 or 13 if a silence need never end."""
+        return [STUCK if self.result.is_stuck else UNFAIR_CYCLE] if self.result.is_endless else []
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether the whole bound was explored."""
+        return not self.result.stopped
 
     def lines(self) -> Iterator[Text]:
         """Yield the bounds, the table of rounds, the conclusion and the run."""

@@ -99,7 +99,8 @@ def ablate(
     """Remove each labelled step of a model in turn, and report what breaks without it.
 
     The options are those of `precede ablate`. `max_states` and `time_limit`, in seconds, apply to each search. The
-    verdict is `incomplete` if the purpose of a step is undecided. A mistake raises a `PrecedeError`.
+    verdict is `violated` if the model is wrong with all its steps, and `incomplete` if the purpose of a step is
+    undecided. A mistake raises a `PrecedeError`.
     """
     options = build_options(AblateOptions, locals())
     with guard_outputs(locals()), library_call():

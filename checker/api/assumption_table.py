@@ -12,11 +12,12 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import MeasurementResult
 from precede.checker.core.loading import load_model
 from precede.checker.core.problem_options import AnyModel, Property
+from precede.checker.core.property_records import violation_exit_code
 from precede.checker.support.arguments import explain_arguments
-from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
+from precede.checker.support.errors import VIOLATED, UsageError
 from precede.checker.support.options import (
     FilePath,
     Integer,
@@ -37,7 +38,7 @@ from .job_outputs import guard_outputs
 from .jobs import label_models, library_call
 
 if TYPE_CHECKING:
-    from precede.checker.analyses.assumptions import Table
+    from precede.checker.analyses.assumptions import Cell, Table
     from precede.checker.replicas.assumptions import ReplicaAssumptions
 
 REPLICA_FIELDS = ("program", "answer_limit", "replica", "operations", "writers", "processes", "properties")
@@ -82,7 +83,7 @@ class AssumptionsOptions:
 
 
 @dataclass(frozen=True, repr=False)
-class AssumptionsReport(JobResult):
+class AssumptionsReport(MeasurementResult):
     """The `table` of some models. With `check`, `differences` names the cells that differ from the stored table."""
 
     table: Table
@@ -91,23 +92,29 @@ class AssumptionsReport(JobResult):
     """Whether Ctrl-C ended the work, so that cells are missing."""
     uncompared: Sequence[str]
     """The models that the stored table lacks."""
+    wrong: Sequence[Cell] = ()
+    """The cells in which a model that the user asks about fails under its own assumptions."""
     trace = None
 
     @property
-    def exit_code(self) -> int:
-        """12 if a cell differs from the stored table, 3 after Ctrl-C, else 0."""
+    def failure_codes(self) -> list[int]:
+        """12 if a cell differs from the stored table; for a wrong model, the code of its violation."""
         if self.differences:
-            return VIOLATED
-        return INCOMPLETE if self.interrupted else HOLDS
+            return [VIOLATED]
+        return [violation_exit_code(cell.property, cell.loop) for cell in self.wrong]
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether no cell is missing."""
+        return not self.interrupted
 
     @property
     def verdict(self) -> str:
-        """With `check`, `agree` or `disagree`; otherwise `not applicable`, as each cell has a verdict of its own."""
+        """With `check`, `agree` or `disagree`. Otherwise `violated` for a wrong model, or as any measurement."""
         if self.differences:
             return Verdict.DISAGREE
-        if self.interrupted:
-            return Verdict.INCOMPLETE
-        return Verdict.AGREE if self.differences is not None and self._count_compared() else Verdict.NOT_APPLICABLE
+        is_compared = self.differences is not None and self._count_compared() > 0
+        return Verdict.AGREE if is_compared and self.is_complete else super().verdict
 
     def _count_compared(self) -> int:
         return sum(model not in self.uncompared for model, _ in self.table.cells)
@@ -116,6 +123,8 @@ class AssumptionsReport(JobResult):
         """Yield the table, and its differences from the stored one."""
         from precede.checker.analyses.assumptions_text import format_assumptions
 
+        for cell in self.wrong:
+            yield f"violated: {cell.property}; {cell.model} fails even under its own assumptions\n"
         yield from format_assumptions(self.table)
         if self.differences is not None:
             compared = self._count_compared()
@@ -152,7 +161,9 @@ def run_assumptions(
         output.tool = table.tool
         write_output(target, output.as_text(), ASSUMPTIONS, "--write")
     differences = table.differences(stored) if options.check else None
-    return AssumptionsReport(table, differences, interrupted, table.find_unlisted_models(stored))
+    is_question = options.models and not options.check and target is None
+    wrong = table.find_own_failures() if is_question else []
+    return AssumptionsReport(table, differences, interrupted, table.find_unlisted_models(stored), wrong)
 
 
 def _examine_replica(options: AssumptionsOptions, progress: ProgressLine | None) -> ReplicaAssumptions:

@@ -88,6 +88,11 @@ class VerboseReport(JobResult):
         return self.report.trace
 
     @property
+    def verdict(self) -> str:
+        """The verdict of the report."""
+        return self.report.verdict
+
+    @property
     def exit_code(self) -> int:
         """The exit code of the report."""
         return self.report.exit_code

@@ -105,8 +105,8 @@ def prove_claims(
 ) -> ClaimProofs:
     """Let Z3 check the proofs of the papers' claims that come with precede, such as "C-KS-T4"; by default all.
 
-    The options are those of `precede prove CLAIM...`, with the limits in seconds. The verdict is `open` if a claim is
-    open or the work was stopped, else `refuted` if one is false, else `proved`. A mistake raises a `PrecedeError`.
+    The options are those of `precede prove CLAIM...`, with the limits in seconds. The verdict is `refuted` if a claim
+    is false, else `open` if one is open or the work was stopped, else `proved`. A mistake raises a `PrecedeError`.
     """
     options = build_options(ClaimProofOptions, locals() | {"ids": several(ids)})
     with guard_outputs(locals()), library_call():

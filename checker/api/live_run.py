@@ -19,14 +19,14 @@ from precede.checker.core.loading.prints import redirect_stdout_to_stderr
 from precede.checker.core.problem_options import AnyModel, ProblemOptions
 from precede.checker.support import output_kinds as kinds
 from precede.checker.support.arguments import explain_arguments
-from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, ModelError, UsageError
+from precede.checker.support.errors import ModelError, UsageError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.options import SEED, Integer, Number, Section, build_options, option, option_like, validate
 from precede.checker.support.outputs import require_folder
 from precede.checker.support.portable import refuse_in_browser
 from precede.checker.support.progress import ProgressLine, counted, text_callback
 from precede.checker.support.shell import format_command
-from precede.checker.support.verdicts import Verdict, append_restrictions, worst_exit_code
+from precede.checker.support.verdicts import Verdict, append_restrictions, combine_verdicts
 from precede.models import Model
 from .job_outputs import guard_outputs
 from .jobs import LimitOptions, label_models, library_call
@@ -90,12 +90,12 @@ class LiveRunResult(JobResult):
         return list(self.omissions) if self.holds else []
 
     @property
-    def exit_code(self) -> int:
-        """12 if a delivery was too early or repeated, 3 if not all was delivered or nothing was compared, else 0."""
+    def verdict(self) -> Verdict:
+        """`violated` by an early or repeated delivery; `incomplete` if not all was delivered, or nothing compared."""
         if self.run.repeated:
-            return VIOLATED
-        audited = INCOMPLETE if self.audit is None else self.audit.exit_code
-        return worst_exit_code([audited, INCOMPLETE if self.run.stopped else HOLDS])
+            return Verdict.VIOLATED
+        audited = Verdict.INCOMPLETE if self.audit is None else self.audit.verdict
+        return combine_verdicts([audited], is_complete=not self.run.stopped)
 
     @property
     def trace(self) -> Trace | None:
@@ -103,17 +103,9 @@ class LiveRunResult(JobResult):
         return self.audit.trace if self.audit is not None else None
 
     @property
-    def verdict(self) -> Verdict:
-        """Holds, violated or incomplete, for this one run."""
-        return {HOLDS: Verdict.HOLDS, INCOMPLETE: Verdict.INCOMPLETE}.get(self.exit_code, Verdict.VIOLATED)
-
-    @property
     def holds(self) -> bool:
         """Whether the verdict is `holds`. The result is true only then."""
         return self.verdict == Verdict.HOLDS
-
-    def __bool__(self) -> bool:
-        return self.holds
 
     def _build_answer(self) -> str:
         """Return the verdict as a sentence: a repeated delivery, else the audit's answer, else why the run ended."""

@@ -180,7 +180,7 @@ def save_conditions(outcome: Outcome, folder: str | Path) -> int:
 
 
 class Theorem(Checked):
-    """The result of `prove`. It is true only if every property is proved; as a string it is the command's output.
+    """The result of `prove`. It is true exactly if its `exit_code` is 0; as a string it is the command's output.
 
     `verdict` is `proved`, `violated`, `open` or `outside the subset`. Its other attributes are as in `Checked`.
     """

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Protocol, Self, TypedDict
 
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.result import Result
+from precede.checker.support.errors import HOLDS
 from precede.checker.support.formats.attributes import ResultAttributes
 from precede.checker.support.hooks import html_renderers
 from precede.checker.support.stop_reason import StopReason, reason_of
@@ -78,7 +79,7 @@ class CompletedBound(TypedDict):
 
 
 class Checked(str, ResultAttributes):
-    """The result of `check`. It is true if the properties hold.
+    """The result of `check`. It is true exactly if its `exit_code` is 0, as when the properties hold.
 
     As a string it is the output of the command, so `assert result.holds, result` shows the counterexample. Each field
     of the JSON is an attribute, except `format`, which is the method of a string: read `json["format"]` instead. The
@@ -168,7 +169,7 @@ class Checked(str, ResultAttributes):
         return super().__contains__(text) or str(text) in re.sub(r"\n *", " ", self)  # type: ignore[operator]
 
     def __bool__(self) -> bool:
-        return self.holds
+        return self.exit_code == HOLDS
 
     def __repr__(self) -> str:
         return str(self)

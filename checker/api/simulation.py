@@ -124,7 +124,7 @@ def simulate(
 
     `model` and `program` are as in `check`, and the options those of `precede study simulate`. `interval` and `delay`
     are means in seconds; `warmup` and `measured` count the copies that each process receives. A mistake raises a
-    `PrecedeError`; a message that is never delivered does not, and gives the exit code 75.
+    `PrecedeError`. A wrong or missing delivery gives the verdict `violated`.
     """
     options = build_options(SimulateOptions, locals())
     with library_call():

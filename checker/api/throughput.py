@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import MeasurementResult
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import Integer, build_options, join_with_commas, option, validate
@@ -36,7 +36,7 @@ class ThroughputOptions:
 
 
 @dataclass(frozen=True, repr=False)
-class ThroughputReport(JobResult):
+class ThroughputReport(MeasurementResult):
     """The result of `study_throughput`. `measured` has a run for each algorithm, load and number of processes."""
 
     measured: list[Measurement]

@@ -395,9 +395,11 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
         problem = options.build_problem(sends=DEFAULT_SENDS)
     # A small bound may miss what `precede check` finds. If that check gives a `refutation`, TLC gets its bound.
     default_check = _run_default_check(options, problem, progress)
-    refutation = default_check if default_check and default_check.result.verdict == Verdict.VIOLATED else None
+    is_refuted = default_check is not None and default_check.verdict == Verdict.VIOLATED
+    refutation = default_check if is_refuted else None
     is_default &= refutation is None and options.sends_per_process is None
-    if refutation and (bounds := cross_check.widen_bounds(problem.bounds, refutation.result)) != problem.bounds:
+    bounds = problem.bounds if refutation is None else cross_check.widen_bounds(problem.bounds, refutation.result)
+    if bounds != problem.bounds:
         problem = options.build_problem(processes=bounds.processes, sends=bounds.sends)
         needs_states = False  # both stop at the violation, and all states of this bound may be too many
     modules = None
@@ -442,7 +444,7 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
             result = cross_check.cross_check_by_default(run, compares_states, reports_replay, may_narrow)
         else:
             result = cross_check.cross_check_with_tlc(run, compares_states, reports_replay)
-    if default_check and not refutation and not default_check.result.complete:
+    if default_check is not None and not is_refuted and not default_check.result.complete:
         result.text.append(f"\nthe default bound of `precede check` was not completed: {default_check.result.stopped}")
     return result
 

@@ -57,7 +57,7 @@ def open_subject(model: Any, answer_limit: float | None = None, **program_option
         yield program
 
 
-def run_replay(file: str | Path | Trace, subject: str | Program | None) -> ReplayResult:
+def run_replay(file: str | Path | Trace, subject: str | Program | None, continues: bool = False) -> ReplayResult:
     """Execute a trace again with `subject`, or with its built-in model. Raises a PrecedeError for a mistake."""
     from precede.checker.core.trace.replay import replay
 
@@ -66,7 +66,7 @@ def run_replay(file: str | Path | Trace, subject: str | Program | None) -> Repla
         from precede.checker.replicas.trace_replay import replay_replica_trace
 
         return replay_replica_trace(trace, subject)
-    return replay(trace, subject)
+    return replay(trace, subject, continues)
 
 
 def run_regression_test(file: str | Path | Trace, subject: str | Program | None) -> ReplayResult:
@@ -76,7 +76,7 @@ def run_regression_test(file: str | Path | Trace, subject: str | Program | None)
     trace = load_trace(file)
     if trace.violation is None:
         raise UsageError("--expect-fixed needs a counterexample, but this trace has no violation")
-    return RegressionResult.from_replay(run_replay(trace, subject))
+    return RegressionResult.from_replay(run_replay(trace, subject, continues=True))
 
 
 def run_validation(
@@ -113,7 +113,7 @@ def replay(
     model needs `model`, and that of a program needs `program`. A mistake raises a `PrecedeError`.
 
     With `expect_fixed`, the verdict is `violated` while the trace's violation recurs, `holds` once this run is free of
-    it, and `incomplete` if the run cannot tell.
+    it and can go on to deliver all its messages, and `incomplete` if the run cannot tell.
     """
     with library_call(), open_subject(model, program=program, answer_limit=answer_limit) as subject:
         return (run_regression_test if expect_fixed else run_replay)(file, subject)

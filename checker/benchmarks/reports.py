@@ -12,12 +12,11 @@ from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import MeasurementResult
 from precede.checker.render.report import describe_bounds, format_table
 from precede.checker.support.errors import HOLDS, EnvironmentProblem
 from precede.checker.support.formats import AUDIT_BENCH, GROWTH, RUNTIME_BENCH
 from precede.checker.support.progress import ProgressLine, counted, text_callback
-from precede.checker.support.verdicts import Verdict
 from . import durability, growth, redis_streams, spin
 from . import measurement as benchmark
 from . import runtime as runtime_benchmark
@@ -27,7 +26,7 @@ if TYPE_CHECKING:
     from .spark_audit import AuditTiming
 
 
-class BenchReport(JobResult):
+class BenchReport(MeasurementResult):
     """The result of `bench`. Its text is the table of measurements, and its JSON has the numbers."""
 
     trace = None
@@ -40,11 +39,6 @@ class BenchReport(JobResult):
     @abstractmethod
     def has_rows(self) -> bool:
         """Whether anything was measured."""
-
-    @property
-    def verdict(self) -> str:
-        """`not applicable`, since a benchmark only measures; `incomplete` if one of its runs gave no result."""
-        return Verdict.NOT_APPLICABLE if self.exit_code == HOLDS else Verdict.INCOMPLETE
 
 
 @dataclass(repr=False)
@@ -161,6 +155,11 @@ class GrowthBenchmark(BenchReport):
     def has_rows(self) -> bool:
         """Whether some engine gave a result."""
         return any(row.exit_code == HOLDS for row in self.rows)
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether every check gave a result."""
+        return self._first_failure is None
 
     @property
     def exit_code(self) -> int:

@@ -9,15 +9,15 @@ from abc import ABC, abstractmethod
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
-from precede.checker.support.errors import HOLDS, INCOMPLETE
+from precede.checker.support.errors import HOLDS
 from precede.checker.support.hooks import html_renderers
-from precede.checker.support.verdicts import Verdict
+from precede.checker.support.verdicts import Verdict, verdict_exit_code
 
 
 class JobResult(ABC):
     """The outcome of a job: its `verdict`, `exit_code`, `json`, text, and display in a notebook.
 
-    The functions of `support.verdicts` give the verdict and the exit code, so that all jobs agree on their precedence.
+    A subclass decides the verdict. The table `EXIT_CODES` gives its exit code, and with that its truth.
     """
 
     if TYPE_CHECKING:  # a subclass defines it as a field or as a property, and a real property would forbid the first
@@ -35,15 +35,22 @@ class JobResult(ABC):
         """Return the versioned document of `--json`."""
 
     @property
-    def exit_code(self) -> int:
-        """The exit code of the command."""
-        return HOLDS
+    def verdict(self) -> str:
+        """The `Verdict`, as in the JSON."""
+        return str(self.as_json()["verdict"])
 
     @property
-    def verdict(self) -> str:
-        """`violated` or `incomplete` as the exit code says; else `not applicable`, since the job only measures."""
-        # A job that checks something overrides this: "holds" needs evidence, and exit code 0 is none.
-        return {HOLDS: Verdict.NOT_APPLICABLE, INCOMPLETE: Verdict.INCOMPLETE}.get(self.exit_code, Verdict.VIOLATED)
+    def failure_codes(self) -> Iterable[int]:
+        """The exit code of each violation or difference, where that may not be the usual one of the verdict."""
+        return ()
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of the command."""
+        return verdict_exit_code(self.verdict, self.failure_codes)
+
+    def __bool__(self) -> bool:
+        return self.exit_code == HOLDS
 
     @property
     def restrictions(self) -> list[str]:
@@ -69,3 +76,24 @@ class JobResult(ABC):
     def _repr_html_(self) -> str:
         # The code that draws pages is in a higher layer, and registers itself in this list.
         return html_renderers[-1](self)
+
+
+class MeasurementResult(JobResult):
+    """The result of a job that measures or tabulates. It succeeds without a verdict, unless it meets a violation."""
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether the job was not stopped, and had something to measure."""
+        return True
+
+    @property
+    def verdict(self) -> str:
+        """`violated` if there are `failure_codes`, else `incomplete` or `not applicable`."""
+        if any(self.failure_codes):
+            return Verdict.VIOLATED
+        return Verdict.NOT_APPLICABLE if self.is_complete else Verdict.INCOMPLETE
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of the verdict; 0 for `not applicable`, since no property was to be checked."""
+        return HOLDS if self.verdict == Verdict.NOT_APPLICABLE else super().exit_code

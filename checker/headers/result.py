@@ -22,7 +22,7 @@ from precede.checker.core.trace.values import encode, format_record
 from precede.checker.render.report import describe_bounds, describe_proof_scope, describe_uncompared, format_table
 from precede.checker.support.formats import MINIMAL_HEADER
 from precede.checker.support.progress import counted, join_with_and
-from precede.checker.support.verdicts import Verdict, append_restrictions, require_evidence, verdict_exit_code
+from precede.checker.support.verdicts import Verdict, append_restrictions, require_evidence
 from .parts import describe_path
 
 if TYPE_CHECKING:
@@ -157,14 +157,6 @@ class HeaderResult(JobResult):
     def holds(self) -> bool:
         """Whether every part is needed."""
         return self.verdict == Verdict.HOLDS
-
-    def __bool__(self) -> bool:
-        return self.holds
-
-    @property
-    def exit_code(self) -> int:
-        """0, 12 or 3, as the verdict is `holds`, `violated` or `incomplete`."""
-        return verdict_exit_code(self.verdict)
 
     @property
     def summary(self) -> str:

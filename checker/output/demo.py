@@ -73,11 +73,6 @@ class DemoResult(JobResult):
     """Whether the published algorithms hold, the broken one does not, and TLC, if it ran, agrees."""
 
     @property
-    def exit_code(self) -> int:
-        """0 if everything is as claimed, else 1."""
-        return HOLDS if self.as_claimed else DISAGREE
-
-    @property
     def verdict(self) -> str:
         """`agree` if everything is as claimed, else `disagree`."""
         return Verdict.AGREE if self.as_claimed else Verdict.DISAGREE

@@ -16,7 +16,7 @@ from precede.checker.api.jobs import library_call, probe_folder
 from precede.checker.core.job_result import JobResult
 from precede.checker.render.report import format_table
 from precede.checker.support.arguments import explain_arguments
-from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, PrecedeError
+from precede.checker.support.errors import VIOLATED, PrecedeError
 from precede.checker.support.hooks import evidence_parsers
 from precede.checker.support.options import build_options, several
 from precede.checker.support.progress import STARTING, ProgressLine, counted, text_callback
@@ -54,23 +54,21 @@ class ClaimsReport(JobResult):
         return [(each.row.id, *difference) for each in self.decided for difference in each.differences()]
 
     @property
-    def exit_code(self) -> int:
-        """12 if `check` finds a difference, 3 after Ctrl-C, else 0, also if a claim is refuted."""
-        if self.differences:
-            return VIOLATED
-        return INCOMPLETE if self.interrupted else HOLDS
+    def failure_codes(self) -> list[int]:
+        """12 for a difference from the registry."""
+        return [VIOLATED]
 
     @property
     def verdict(self) -> str:
         """With `check`, `agree` or `disagree`. Otherwise the worst of the rows: `refuted`, `open`, `holds` up to a
-        bound, or `proved`. It is `incomplete` if a row was left undecided, by Ctrl-C or by `quick`."""
+        bound, or `proved`. It is `incomplete` after Ctrl-C, and without `check` if `quick` left a row undecided."""
         verdicts = {each.verdict for each in self.decided if each.deciding}
         all_were_run = bool(self.decided) and all(each.deciding for each in self.decided)
         if self.differences:
             return Verdict.DISAGREE
         if Verdict.REFUTED in verdicts and not self.options.check:
             return Verdict.REFUTED
-        if self.interrupted or not all_were_run:
+        if self.interrupted or not (all_were_run or self.options.check):
             return Verdict.INCOMPLETE
         if self.options.check:
             return Verdict.AGREE

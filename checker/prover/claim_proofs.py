@@ -22,7 +22,7 @@ from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem import Problem
 from precede.checker.core.trace import write_trace
 from precede.checker.render.report import format_table
-from precede.checker.support.errors import HOLDS, INCOMPLETE, UsageError
+from precede.checker.support.errors import UsageError
 from precede.checker.support.formats import PROOFS
 from precede.checker.support.shell import format_command
 from precede.checker.support.verdicts import Verdict, require_evidence
@@ -99,17 +99,12 @@ class ClaimProofs(JobResult):
         return len(write_queries(() if self._stopped else claim_queries(self._prover.decided), folder))
 
     @property
-    def exit_code(self) -> int:
-        """3 if a claim is open, or if Ctrl-C or the time limit ended the work, else 0."""
-        is_open = any(proof.verdict == Verdict.OPEN for proof in self._proofs)
-        return INCOMPLETE if self._stopped or is_open else HOLDS
-
-    @property
     def verdict(self) -> str:
-        """`open` if a claim is open or the work was stopped, else `refuted` if a claim is false, else `proved`."""
-        if self.exit_code == INCOMPLETE:
-            return Verdict.OPEN
-        return Verdict.REFUTED if any(proof.verdict == Verdict.REFUTED for proof in self._proofs) else Verdict.PROVED
+        """`refuted` if a claim is false, else `open` if one is open or the work was stopped, else `proved`."""
+        verdicts = {proof.verdict for proof in self._proofs}
+        if Verdict.REFUTED in verdicts:
+            return Verdict.REFUTED
+        return Verdict.OPEN if self._stopped or Verdict.OPEN in verdicts else Verdict.PROVED
 
     def lines(self) -> Iterator[str | Text]:
         """Yield the table of verdicts, the outline of each named proof, and the notes."""

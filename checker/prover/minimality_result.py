@@ -25,7 +25,7 @@ from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.render.report import describe_bounds, format_table
 from precede.checker.support.formats.proofs import MINIMAL
 from precede.checker.support.stop_reason import Stopped, StopReason
-from precede.checker.support.verdicts import Verdict, require_evidence, verdict_exit_code
+from precede.checker.support.verdicts import Verdict, require_evidence
 from precede.models import Fact
 from precede.proofs.minimality.minimal_cut import Cut, Move
 from .past_cuts import Permutation, describe_continuation, describe_holder
@@ -131,9 +131,6 @@ class MinimalityResult(JobResult):
         """Whether the verdict is `holds`. This is also the value of `bool(result)`."""
         return self.verdict == Verdict.HOLDS
 
-    def __bool__(self) -> bool:
-        return self.holds
-
     @property
     def why_incomplete(self) -> str | None:
         """Why the result is incomplete: the work was stopped, or no examined past had a message. None if neither."""
@@ -142,11 +139,6 @@ class MinimalityResult(JobResult):
             remedy="look at why `send` returns no step",
         )  # fmt: skip
         return self.stopped or evidence.note or None
-
-    @property
-    def exit_code(self) -> int:
-        """The exit code, with the same meaning as for `precede check`."""
-        return verdict_exit_code(self.verdict)
 
     def lines(self) -> Iterator[str | Text]:
         """Yield the model, the verdict, the table of facts and further statistics."""

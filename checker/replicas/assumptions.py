@@ -14,9 +14,9 @@ from rich.text import Text
 
 from precede.checker.analyses.assumptions import Cell
 from precede.checker.core.bounds import REPLICA_CHANNELS
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import MeasurementResult
 from precede.checker.render.report import STYLES, explain_incomplete, format_table
-from precede.checker.support.errors import HOLDS, INCOMPLETE
+from precede.checker.support.errors import VIOLATED
 from precede.checker.support.formats import ASSUMPTIONS
 from precede.checker.support.progress import Progress, ProgressLine, format_progress, text_callback
 from precede.checker.support.stop_reason import is_interrupt
@@ -40,7 +40,7 @@ ANSWERS = {
 
 
 @dataclass(frozen=True, repr=False)
-class ReplicaAssumptions(JobResult):
+class ReplicaAssumptions(MeasurementResult):
     """A `Cell` for each fault ("" for none) and channel. A row is missing if the work was `interrupted` before it."""
 
     problem: ReplicaProblem
@@ -57,9 +57,14 @@ class ReplicaAssumptions(JobResult):
         return "fails"
 
     @property
-    def exit_code(self) -> int:
-        """0 if the table is complete, whatever it says; else 3."""
-        return INCOMPLETE if self.interrupted or "unknown" in map(self.needs, self.rows) else HOLDS
+    def failure_codes(self) -> list[int]:
+        """12 if the properties fail with every channel, even without a fault."""
+        return [VIOLATED] if self.needs() == "fails" else []
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether the table has all its answers."""
+        return not self.interrupted and "unknown" not in map(self.needs, self.rows)
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned document of `--json`."""

@@ -13,7 +13,6 @@ from precede.checker.core.trace.replay import ReplayResult
 from precede.checker.core.trace.text import pluralize
 from precede.checker.core.trace.values import Value, format_record, is_same_value, printable
 from precede.checker.programs import Program
-from precede.checker.support.errors import HOLDS, VIOLATED
 from .execution import Execution, ImpossibleMove, encode_view, list_moves
 from .histories import History
 from .instances import Replicas
@@ -49,7 +48,7 @@ def replay_replica_trace(trace: Trace, subject: str | Program | None) -> ReplayR
         text += f"; {printable(trace.property_label)} {outcome}"
     return ReplayResult(
         same=not differences, steps=len(trace.steps), step=step, difference=difference, violation=status,
-        explanation=text, exit_code=VIOLATED if differences else HOLDS,
+        explanation=text,
     )  # fmt: skip
 
 

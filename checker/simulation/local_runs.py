@@ -15,7 +15,7 @@ from typing import Any
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.external import ExternalProgram
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import MeasurementResult
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.loading.prints import redirect_stdout_to_stderr
 from precede.checker.core.loading.user_code import format_exception
@@ -23,13 +23,21 @@ from precede.checker.core.packet_sizes import describe_estimates
 from precede.checker.core.property_records import INTEGRITY
 from precede.checker.imports.scope import enter_scope
 from precede.checker.render.report import format_table
-from precede.checker.support.errors import HOLDS, INCOMPLETE, ImpureModel, ModelError, PrecedeError, UsageError
+from precede.checker.support.errors import ImpureModel, ModelError, PrecedeError, UsageError
 from precede.checker.support.formats import SIMULATION
 from precede.checker.support.progress import counted, join_with_and
 from precede.checker.support.stop_reason import raise_if_interrupted
-from precede.checker.support.verdicts import Verdict, append_restrictions
+from precede.checker.support.verdicts import append_restrictions
 from precede.models import Model
-from .outcome import COMPONENT_METRICS, COUNTS, HEADERS_NOTE, Outcome, compute_run_metrics, explain_missing_evidence
+from .outcome import (
+    COMPONENT_METRICS,
+    COUNTS,
+    HEADERS_NOTE,
+    Outcome,
+    compute_run_metrics,
+    explain_missing_evidence,
+    list_failure_codes,
+)
 from .workload import Schedule, Workload, generate_schedule
 
 SUMMED_METRICS = (*COUNTS, "evaluated", "runs_cut_off", "copies", "sends", "deliveries", "kernel_seconds")
@@ -43,7 +51,7 @@ CUT_OFF = "\nA run was cut off because its packets did not end. What was missing
 
 
 @dataclass(frozen=True, repr=False)
-class SimulationResult(JobResult):
+class SimulationResult(MeasurementResult):
     """The metrics of some random runs. They are samples, so the result never says that a property holds."""
 
     model: LoadedModel
@@ -64,17 +72,12 @@ class SimulationResult(JobResult):
         """Whether all requested runs are finished."""
         return bool(self.figures["runs"] == self.requested_runs)
 
-    @property
-    def exit_code(self) -> int:
-        """75 if a message was never delivered, 3 after Ctrl-C, else 0, also with early or repeated deliveries."""
-        if self.figures["never_delivered"]:
-            return ModelError.exit_code
-        return HOLDS if self.complete else INCOMPLETE
+    is_complete = complete
 
     @property
-    def verdict(self) -> str:
-        """`violated` if a run went wrong, `incomplete` after Ctrl-C, and otherwise `not applicable`."""
-        return Verdict.VIOLATED if self.seeds_with_violations else super().verdict
+    def failure_codes(self) -> list[int]:
+        """12 for an early or repeated delivery, and 11 for a missing one."""
+        return list_failure_codes(self.figures)
 
     @property
     def restrictions(self) -> list[str]:

@@ -6,12 +6,14 @@ part of the run after the warm-up. An unmeasured metric is None, never 0.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
+from precede.checker.support.errors import STUCK, VIOLATED
 from precede.checker.support.verdicts import Verdict, require_evidence
 from .workload import Schedule
 
@@ -39,6 +41,11 @@ COMPONENT_METRICS = {
     "senders": ("ks", "jang"),  # the senders that have an entry
 }
 """The counts of what a copy carries, for algorithms that keep an entry per message, and the kernels that give each."""
+
+
+def list_failure_codes(counts: Mapping[str, int | None]) -> list[int]:
+    """Return the exit code for each of the `COUNTS` that is above 0."""
+    return [code for name, code in zip(COUNTS, (VIOLATED, VIOLATED, STUCK), strict=True) if counts[name]]
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from enum import StrEnum
 from typing import NamedTuple
 
-from .errors import DISAGREE, HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED
+from .errors import DISAGREE, HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED, ModelError, SpecificationError
 
 
 class Verdict(StrEnum):
@@ -98,8 +98,23 @@ def worst_exit_code(codes: Iterable[int]) -> int:
     return min(codes, key=rank, default=HOLDS)  # of equal ranks, `min` returns the first
 
 
-def verdict_exit_code(verdict: str, violations: Iterable[int] = (VIOLATED,)) -> int:
-    """Return the exit code for a job's verdict. `violations` has the code of each violation, and counts only then."""
-    if verdict == Verdict.VIOLATED:
-        return worst_exit_code(violations)
-    return HOLDS if verdict in (Verdict.HOLDS, Verdict.PROVED) else INCOMPLETE
+EXIT_CODES: dict[str, int] = {
+    Verdict.HOLDS: HOLDS,
+    Verdict.PROVED: HOLDS,
+    Verdict.AGREE: HOLDS,
+    Verdict.INCOMPLETE: INCOMPLETE,
+    Verdict.OPEN: INCOMPLETE,
+    Verdict.NOT_APPLICABLE: INCOMPLETE,
+    Verdict.VIOLATED: VIOLATED,
+    Verdict.REFUTED: VIOLATED,
+    Verdict.DISAGREE: DISAGREE,
+    Verdict.ERROR: ModelError.exit_code,
+    Verdict.UNSUPPORTED: SpecificationError.exit_code,
+}
+"""The exit code of each verdict, in every command. A result is true in Python exactly if that code is 0."""
+
+
+def verdict_exit_code(verdict: str, failures: Iterable[int] = ()) -> int:
+    """Return the exit code for a verdict. For "violated" and "disagree", the codes of `failures` may say what kind."""
+    kinds = failures if verdict in (Verdict.VIOLATED, Verdict.DISAGREE) else ()
+    return worst_exit_code(kinds) or EXIT_CODES[verdict]

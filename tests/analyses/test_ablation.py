@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from precede.checker.analyses.ablation import Ablation, AblationResult, default_properties
-from precede.checker.analyses.ablation_report import AblationReport, describe_purpose, exit_code
+from precede.checker.analyses.ablation_report import AblationReport, describe_purpose
 from precede.checker.analyses.joint_ablation import add_joint_purposes
 from precede.checker.analyses.step_removal import find_labelled_steps, remove_step
 from precede.checker.cli import run
@@ -240,7 +240,6 @@ def test_removing_several_steps_can_be_incomplete_under_a_limit() -> None:
     assert incomplete_results and all(
         one.needed_for == () and describe_purpose(one) == "nothing alone" for one in incomplete_results
     )
-    assert exit_code(ablation.run_baseline(), joint_removals) == 3
 
 
 @pytest.mark.slow
@@ -297,7 +296,7 @@ class Mine(Model):
 """
 
 
-def test_a_property_that_the_intact_model_violates_is_left_out(
+def test_a_property_that_the_model_does_not_claim_is_left_out(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "mine.py").write_text(USER_MODEL)
@@ -305,8 +304,7 @@ def test_a_property_that_the_intact_model_violates_is_left_out(
     document = json.loads(capsys.readouterr().out)
     assert code == 0 and [one["label"] for one in document["labels"]] == ["s1", "s2"]
     assert all(set(one["properties"]) == {"Integrity", "Delivery"} for one in document["labels"])
-    assert document["whole"]["CausalOrder"] == "violated"
-    assert document["notes"] == ["CausalOrder is violated with all steps already, so it is left out"]
+    assert "CausalOrder" not in document["whole"]
     assert document["labels"][1]["statements"] == ["if x > 2: return None"]
     assert document["labels"][1]["distinct_states"] > document["distinct_states"]
 

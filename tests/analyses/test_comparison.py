@@ -218,5 +218,5 @@ def test_the_output_warns_if_neither_model_ever_delivers(tmp_path, capsys):
         "from precede.models.rst import RST\nclass Deaf(RST):\n    def receive(self, state, packet): return None\n"
     )
     deaf = f"{tmp_path / 'deaf.py'}:Deaf"
-    assert run(["compare", deaf, deaf, "--sends", "1"]) == 0
+    assert run(["compare", deaf, deaf, "--sends", "1"]) == 3
     assert "neither of the two ever delivers a message" in " ".join(capsys.readouterr().out.split())

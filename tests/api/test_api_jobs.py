@@ -133,8 +133,8 @@ def test_following_a_pipe_reports_each_line(tmp_path):
 
 def test_a_simulation_counts_violations_and_missing_messages(capsys):
     result = simulate(Eager, measured=20, runs=2)
-    assert result.seeds_with_violations == [1, 2] and result.exit_code == 0 and "2 of 2 runs went wrong" in str(result)
-    assert simulate(Deaf, measured=5, warmup=0).exit_code == 75
+    assert result.seeds_with_violations == [1, 2] and result.exit_code == 12 and "2 of 2 runs went wrong" in str(result)
+    assert simulate(Deaf, measured=5, warmup=0).exit_code == 11
     assert simulate("sa", set={"K": 7}, measured=20).as_json()["figures"]["causal_order_violations"] == 0
     assert capsys.readouterr() == ("", "")
 

@@ -101,7 +101,7 @@ def test_an_interrupt_keeps_the_rows_decided_so_far(monkeypatch, capsys):
         return original(*arguments, **options)
 
     monkeypatch.setattr(engine_tasks, "model_check", interrupted)
-    assert run(["claims", "KS-2a", "X-4a-gk", "--quick", "--json", "-"]) == 3
+    assert run(["claims", "KS-2a", "X-4a-gk", "--quick", "--json", "-"]) == 12  # the first row is refuted
     document = json.loads(capsys.readouterr().out)
     assert [row["id"] for row in document["rows"]] == ["KS-2a"]
     assert document["complete"] is False
@@ -127,7 +127,7 @@ def test_a_row_with_skipped_evidence_has_no_verdict(capsys, monkeypatch):
 
 
 def test_the_refuting_run_is_written_with_its_scenario_and_picture(tmp_path, capsys):
-    assert run(["claims", "KS-2a", "--quick", "--witnesses", str(tmp_path)]) == 0
+    assert run(["claims", "KS-2a", "--quick", "--witnesses", str(tmp_path)]) == 12
     assert {file.name for file in tmp_path.iterdir()} == {"KS-2a.json", "KS-2a.txt", "KS-2a.svg"}
     assert run(["trace", "replay", str(tmp_path / "KS-2a.json")]) == 0
     capsys.readouterr()

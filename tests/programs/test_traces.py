@@ -75,10 +75,10 @@ def test_a_simulated_program_waits_as_its_model_does(capsys):
 
 def test_a_simulation_counts_duplicates_and_missing_messages(capsys):
     twice = run_simulation(
-        capsys, "--program", node(('.append(body["text"])', '.extend([body["text"]] * 2)')), "--runs", "2"
+        capsys, "--program", node(('.append(body["text"])', '.extend([body["text"]] * 2)')), "--runs", "2", code=12
     )
     assert twice["duplicates"] == twice["deliveries"] > 0 == twice["never_delivered"]
-    none = run_simulation(capsys, "--program", node(BUGS["own message not counted"]), "--runs", "2", code=75)
+    none = run_simulation(capsys, "--program", node(BUGS["own message not counted"]), "--runs", "2", code=11)
     assert (none["never_delivered"], none["deliveries"], none["wait"]) == (twice["deliveries"], 0, None)
 
 

@@ -83,7 +83,7 @@ def test_the_trace_is_no_counterexample_to_the_repaired_algorithm(id, reading, l
 
 @pytest.mark.slow
 def test_the_command_writes_a_trace_and_says_where(tmp_path, capsys):
-    assert run(["prove", "KS-32b", "--seeds", "1", "--traces", str(tmp_path), "--json", "-"]) == 0
+    assert run(["prove", "KS-32b", "--seeds", "1", "--traces", str(tmp_path), "--json", "-"]) == 12
     (claim,) = json.loads(capsys.readouterr().out)["claims"]
     assert claim["witness"] == str(tmp_path / "KS-32b.json")
     assert without_provenance(read_trace(claim["witness"])) == without_provenance(committed_trace("KS-32b"))
@@ -92,7 +92,7 @@ def test_the_command_writes_a_trace_and_says_where(tmp_path, capsys):
 
 @pytest.mark.slow
 def test_without_a_folder_the_command_names_the_trace_that_comes_with_the_proofs(capsys):
-    assert run(["prove", "KS-32b", "C-KS-L1", "--seeds", "1", "--json", "-"]) == 0
+    assert run(["prove", "KS-32b", "C-KS-L1", "--seeds", "1", "--json", "-"]) == 12
     refuted, proved = json.loads(capsys.readouterr().out)["claims"]
     assert refuted["witness"] == str(find_stored_trace("KS-32b")) and proved["witness"] is None
 

@@ -117,7 +117,7 @@ def test_a_local_class_may_send_objects_and_an_invariant_may_see_steps():
 )  # fmt: skip
 def test_assumptions_names_the_weakest_channel_that_suffices(run, name, needs):
     options = "--sends", "1" if name == "Gossip" else "2", "--operations", "add", "--json", "a.json"
-    assert run("assumptions", "--replica", toy(name), *options)[0] == 0
+    assert run("assumptions", "--replica", toy(name), *options)[0] == (12 if needs == "fails" else 0)
     assert json.loads(Path("a.json").read_text())["needs"] == needs
 
 

@@ -109,7 +109,7 @@ def test_every_verdict_is_an_enumeration() -> None:
         ("check rst --sends 2 --crash 1 --restart 1 --partial-sends", 12),
         ("check --replica SAMPLES/register.py:Register", 12),
         ("check rst --processes 2 --silence 0", 0),
-        ("assumptions --replica SAMPLES/register.py:Register", 0),
+        ("assumptions --replica SAMPLES/register.py:Register", 12),
         ("assumptions rst --sends 1", 0),
         ("check rst --search directed --runs 2", 3),
         ("check rst --sizes --sends 1", 0),

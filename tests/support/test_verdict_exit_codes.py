@@ -22,10 +22,11 @@ def test_only_delivery_has_exit_codes_for_a_stuck_run_and_for_a_lasso(name):
 
 
 @pytest.mark.parametrize("verdict", Verdict)
-def test_the_codes_of_violations_count_only_for_the_verdict_violated(verdict):
-    others = {"holds": 0, "proved": 0}.get(verdict, 3)
-    assert verdict_exit_code(verdict.value) == (12 if verdict == "violated" else others)
-    assert verdict_exit_code(verdict.value, [13, 11]) == (11 if verdict == "violated" else others)
+def test_the_codes_of_failures_count_only_for_a_violation_or_a_difference(verdict):
+    codes = {"violated": 12, "refuted": 12, "disagree": 1, "error": 75, "outside the subset": 150}
+    usual = 0 if verdict in ("holds", "proved", "agree") else codes.get(verdict, 3)
+    assert verdict_exit_code(verdict.value) == usual
+    assert verdict_exit_code(verdict.value, [13, 11]) == (11 if verdict in ("violated", "disagree") else usual)
 
 
 def test_the_first_error_beats_other_errors_and_all_findings():

@@ -560,15 +560,12 @@ class AuditResult(JobResult):
     @property
     def verdict(self) -> str:
         """`holds`, `violated` or `incomplete`. In the JSON this is the field `outcome`."""
-        return Verdict.HOLDS if self.holds else super().verdict
+        return {HOLDS: Verdict.HOLDS, INCOMPLETE: Verdict.INCOMPLETE}.get(self.exit_code, Verdict.VIOLATED)
 
     @property
     def holds(self) -> bool:
         """Whether every log was understood, and no violation was found."""
         return self.exit_code == HOLDS
-
-    def __bool__(self) -> bool:
-        return self.holds
 
     @property
     def keys(self) -> dict[str, list[str]]:

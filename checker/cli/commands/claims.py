@@ -41,8 +41,8 @@ def claims(as_page: bool, output: Path | None, pages: Path | None, **values: Any
 
     ID names a claim (C-KS-T4) or a reading (KS-2a), or is the beginning of several ids. Without one, all claims are
     decided, by exploration, Z3, TLC or simulation. A verdict is proved (for any number of processes), holds up to (a
-    bound), refuted, no effect (of a reading, up to a bound), or open. The exit code is 0; with --check it is 12 where
-    the registry expects something else; after Ctrl-C it is 3.
+    bound), refuted, no effect (of a reading, up to a bound), or open. The exit code is 12 if one is refuted, and else
+    3 if one is undecided. With --check it is 12 only where the registry expects something else.
     """
     if pages is not None:
         return _write_pages(pages)

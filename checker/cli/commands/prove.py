@@ -41,7 +41,7 @@ def prove(
     with which the buffer agrees gives 0 too.
 
     CLAIM is an id such as C-KS-T4, whose proof comes with precede. All claims are decided when nothing is named. The
-    exit code is 0 when none is open, and 3 when one is, or when Ctrl-C or --time-limit ended the work.
+    exit code is 12 if one is refuted, and else 3 if one is open, or if Ctrl-C or --time-limit ended the work.
     """
     if not any(map(_is_model_name, ids)):
         limits = {name: model_values.pop(name) for name in ("time_limit", "workers")}  # claims take these too

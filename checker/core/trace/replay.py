@@ -8,13 +8,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, replace
-from typing import Any
+from dataclasses import asdict, dataclass, fields, replace
+from random import Random
+from typing import Any, NamedTuple
 
 from precede.checker.support.answer_limit import DEFAULT_ANSWER_LIMIT, get_answer_limit
 from precede.checker.support.errors import (
-    HOLDS,
-    INCOMPLETE,
     VIOLATED,
     ConfigurationError,
     ModelError,
@@ -22,7 +21,7 @@ from precede.checker.support.errors import (
     UsageError,
 )
 from precede.checker.support.formats import REPLAY
-from precede.checker.support.verdicts import Verdict, append_restrictions
+from precede.checker.support.verdicts import Verdict
 from precede.models.catalog import CATALOG
 from precede.models.wrapped import wrapped
 from ..claims import load_claims
@@ -36,9 +35,11 @@ from ..loading.prints import redirect_stdout_to_stderr
 from ..loading.user_code import format_exception, raise_if_stop
 from ..model_calls import ModelCalls
 from ..properties import LIVENESS, select_properties
+from ..property_records import DELIVERY, violation_exit_code
 from ..result import Event
 from ..scenario import parse_scenario
 from ..semantics import HELD_BACK, ImpossibleStep, Run
+from ..semantics.explanations import explain_violation
 from ..semantics.monitor import Monitor
 from ..semantics.violations import DELIVERY_STEP_PROPERTIES, LoopMonitor, is_violated_in_state
 from .data import Trace
@@ -48,6 +49,15 @@ from .text import pluralize
 from .values import Value, encode, is_same_value, printable
 
 _BUILT_IN_NAME = re.compile(r"([a-z0-9-]+)(@[a-z-]+)?")
+MAX_FURTHER_STEPS = 2_000
+"""A repaired model gets this many steps after those of the trace to deliver its messages."""
+
+
+class Ending(NamedTuple):
+    """Why a continued run did not end well: the violated property, or None if that is not known."""
+
+    property: str | None
+    explanation: str
 
 
 @dataclass(frozen=True)
@@ -57,8 +67,8 @@ class ReplayResult(JobResult):
     `same`: every step was enabled and gave the same packets, deliveries, waits and state. `step` is the number of the
     first step that differs (0: an initial state), and `difference` describes it. `violation` is the status of the
     recorded violation: "there", "gone", "not judged" (a user property, or a run that could not be finished) or "none
-    recorded". `exit_code` is 0 if the replay is the same and the violation is not gone, 12 otherwise. `is_prevented`
-    says that the run ends before its wrong delivery, because the model now holds a message back.
+    recorded". `is_prevented` says that the run ends before its wrong delivery, because the model now holds a message
+    back. `ending` is what went wrong when the run was continued to its end, if that was asked for.
     """
 
     same: bool
@@ -67,50 +77,53 @@ class ReplayResult(JobResult):
     difference: str | None
     violation: str
     explanation: str
-    exit_code: int = HOLDS
     is_prevented: bool = False
+    ending: Ending | None = None
     trace = None
 
     @property
     def verdict(self) -> str:
         """`agree` if the model still does what the trace says, with its violation; otherwise `disagree`."""
-        return Verdict.AGREE if self.exit_code == HOLDS else Verdict.DISAGREE
+        return Verdict.AGREE if self.same and self.violation != "gone" else Verdict.DISAGREE
 
     @property
-    def restrictions(self) -> list[str]:
-        """What a replay that counts as a repair has not shown."""
-        is_passed_early = self.is_prevented and self.exit_code == HOLDS
-        return ["whether it is ever delivered was not checked"] if is_passed_early else []
+    def failure_codes(self) -> list[int]:
+        """12, unless the run was continued and got stuck."""
+        return [violation_exit_code(self.ending.property) if self.ending else VIOLATED]
 
     def lines(self) -> list[str]:
         """Return the explanation."""
-        return [append_restrictions(self.explanation, self.restrictions)]
+        return [self.explanation]
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede trace replay --json`."""
-        fields = {name: value for name, value in asdict(self).items() if name != "is_prevented"}
-        return REPLAY.document(**fields, restrictions=self.restrictions)
+        values = {name: value for name, value in asdict(self).items() if name not in ("is_prevented", "ending")}
+        return REPLAY.document(**values, exit_code=self.exit_code, restrictions=[])
 
 
 class RegressionResult(ReplayResult):
-    """A replay as a regression test. `exit_code` is 12 while the violation recurs, 0 once it is gone, and else 3."""
+    """A replay as a regression test, which passes once the violation is gone and the run can end well."""
 
     @classmethod
     def from_replay(cls, result: ReplayResult) -> RegressionResult:
         """Decide the test from the replay of a trace that has a violation."""
-        code, text = {"there": VIOLATED, "gone": HOLDS}.get(result.violation, INCOMPLETE), result.explanation
+        text = result.explanation
         if result.is_prevented:
-            code, text = HOLDS, f"{text}; the model now holds back a message, which prevents the wrong delivery"
-        elif code == INCOMPLETE and result.same:
-            code, text = VIOLATED, f"{text}, but the run that violated it is unchanged"
-        elif code == INCOMPLETE:
-            text += "; run `precede check` again"
-        return cls(**asdict(replace(result, explanation=text, exit_code=code)))
+            text += "; the model now holds back a message, which prevents the wrong delivery"
+        elif result.violation == "not judged":
+            text += ", but the run that violated it is unchanged" if result.same else "; run `precede check` again"
+        if result.ending:
+            text += f"; but {result.ending.explanation}"
+        return replace(cls(*(getattr(result, field.name) for field in fields(cls))), explanation=text)
 
     @property
     def verdict(self) -> str:
-        """`holds` if this one run no longer violates its property; otherwise `violated` or `incomplete`."""
-        return {HOLDS: Verdict.HOLDS, VIOLATED: Verdict.VIOLATED}.get(self.exit_code, Verdict.INCOMPLETE)
+        """`holds` if this one run no longer violates a property; otherwise `violated` or `incomplete`."""
+        if self.ending:
+            return Verdict.VIOLATED if self.ending.property else Verdict.INCOMPLETE
+        if self.is_prevented or self.violation == "gone":
+            return Verdict.HOLDS
+        return Verdict.VIOLATED if self.violation == "there" or self.same else Verdict.INCOMPLETE
 
 
 @dataclass
@@ -139,9 +152,12 @@ class _Findings:
             self.step, self.difference = step, difference
 
 
-def replay(trace: Trace, model: str | ExternalProgram | LoadedModel | None = None) -> ReplayResult:
+def replay(
+    trace: Trace, model: str | ExternalProgram | LoadedModel | None = None, continues: bool = False
+) -> ReplayResult:
     """Execute `trace` again, with the built-in model that it names, or with the model that the user names.
 
+    With `continues`, a run that is rid of its violation goes on until all is delivered.
     A trace file never causes code to be loaded: a trace of a user's own model needs `model`, path/to/file.py:Class.
     Raises UsageError without it, and whatever loading the model or parsing the scenario raises.
     """
@@ -151,8 +167,31 @@ def replay(trace: Trace, model: str | ExternalProgram | LoadedModel | None = Non
         found = _replay_and_compare(trace, run)
         if found.finished and trace.failing_step and trace.failing_step.event is not None:
             _retry_failing_step(trace.failing_step.event, run, found)
+        status = _violation_status(trace, run, found)
+        ending = _continue_run(run) if continues and (found.is_prevented or status == "gone") else None
     is_changed = is_known_to_differ(loaded.model, trace.digest)
-    return _build_result(trace, found, _violation_status(trace, run, found), is_changed)
+    return replace(_build_result(trace, found, status, is_changed), ending=ending)
+
+
+def _continue_run(run: Run) -> Ending | None:
+    """Take fair steps, without further sends or faults. Return None once all messages are rightly delivered."""
+    checked = select_properties((), run.calls.model, faulty=any(run.bounds.faults))
+    random = Random(0)
+    for _ in range(MAX_FURTHER_STEPS):
+        if not run.undelivered():
+            return None
+        events: list[Event] = [*run.enabled_receives(), *run.forced_internals(), *run.enabled_joints()]
+        if not events:
+            break
+        wrong = run.apply(random.choice(events)).wrong
+        if name := next((name for name in DELIVERY_STEP_PROPERTIES if name in wrong and name in checked), None):
+            return Ending(name, f"if the run goes on, it violates {name}")
+    if DELIVERY.name not in checked:
+        return None
+    if run.moves():
+        return Ending(None, "a message is still undelivered after further steps; run `precede check` again")
+    stuck = explain_violation(run, DELIVERY.name, ()).explanation
+    return Ending(DELIVERY.name, f"if the run goes on, it violates Delivery: {stuck}")
 
 
 def replay_for_explanations(trace: Trace) -> Trace:
@@ -315,7 +354,6 @@ def _build_result(trace: Trace, found: _Findings, violation: str, is_changed: bo
         difference=found.difference,
         violation=violation,
         explanation=text,
-        exit_code=HOLDS if is_same and violation != "gone" else VIOLATED,
         is_prevented=found.is_prevented,
     )
 

@@ -126,8 +126,6 @@ class ProofFindings:
     @property
     def exit_code(self) -> int:
         """0 proved; 11, 12 or 13 violated, as for `precede check`; 3 open; 150 outside the subset."""
-        if self.verdict == Verdict.UNSUPPORTED:
-            return Unsupported.exit_code
         return verdict_exit_code(self.verdict, [self.violation_code])
 
     @property

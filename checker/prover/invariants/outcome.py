@@ -55,7 +55,7 @@ class Outcome(ProofFindings, JobResult):
             exit_code=self.exit_code,
             stopped=self.stopped,
             warnings=self.warnings,
-            restrictions=list_restrictions((self.rule and self.rule.proof) or self),
+            restrictions=list_restrictions(self if self.rule is None or self.rule.proof is None else self.rule.proof),
             sending=self.sending and self.sending._asdict(),
             properties=self._properties_json(),
             # A conjunct's holder is its subject: a process, a packet or the whole system.

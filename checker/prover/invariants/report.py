@@ -70,13 +70,13 @@ def format_report(
         yield from _format_long_violation(outcome, outcome.long_runs)
     elif outcome.violated:
         yield from _format_violation(outcome, heading, verbose)
-    elif rule and rule.proof and not verbose:
+    elif rule and rule.proof is not None and not verbose:
         yield heading
         yield from _format_rule(rule, rule.proof, verbose)
         yield from _summarise_whole_model(outcome, rule)
     else:
         yield heading
-        if rule and rule.proof:
+        if rule and rule.proof is not None:
             yield from _format_rule(rule, rule.proof, verbose)
         yield from _format_verdicts(outcome)
         if rule:
@@ -141,7 +141,7 @@ def _format_rule_advice(outcome: ProofFindings, rule: RuleResult) -> Iterator[st
     said = f"{outcome.outside} {outcome.remedy and outcome.remedy.direct_model}"
     if rule.direct_model and rule.direct_model.partition("\n")[0] not in said:
         yield f"\nfor a model that is proved, {rule.direct_model}"
-    elif not rule.proof and rule.reason and rule.reason not in said:
+    elif rule.proof is None and rule.reason and rule.reason not in said:
         yield from ("", *rule.describe_proof())
 
 

@@ -14,16 +14,16 @@ from typing import Any
 
 from rich.text import Text
 
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import MeasurementResult
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.problem_options import AnyModel
 from precede.checker.render.report import format_table
 from precede.checker.support import output_kinds as kinds
-from precede.checker.support.errors import INCOMPLETE, STUCK, VIOLATED, UsageError
+from precede.checker.support.errors import UsageError
 from precede.checker.support.formats import STUDY_COMPARISON
 from precede.checker.support.outputs import require_folder, write_output
-from precede.checker.support.verdicts import worst_exit_code
 from ..local_runs import describe_changes, list_simulation_limits, require_effective
+from ..outcome import COUNTS, list_failure_codes
 from ..study.plot_files import choose_plot_kind
 from ..study.plotting import SENDER_BYTES_NOTE
 from ..study.statistics import Row
@@ -46,7 +46,7 @@ def prepare_folder(folder: Path) -> None:
     require_folder(folder / "runs", "--out", {})
 
 
-class LoadComparison(JobResult):
+class LoadComparison(MeasurementResult):
     """The simulations of each model in `names`, with each number of processes, mean delay and seed. Call `run` first.
 
     `sizes` are the numbers of processes, and `delays` the mean network delays in seconds. `header` is added to each
@@ -116,12 +116,14 @@ class LoadComparison(JobResult):
         return [folder / name for name in FILES]
 
     @property
-    def exit_code(self) -> int:
-        """12 for an early or repeated delivery, 11 for a missing one, 3 if something was not checked, else 0."""
-        early, again, never = (summary.count_violations(self.rows, name) for name in summary.VIOLATION_LABELS)
-        is_incomplete = self.missing or self.unchecked or any(row["cut_off"] for row in self.rows)
-        applies = {VIOLATED: early or again, STUCK: never, INCOMPLETE: is_incomplete}
-        return worst_exit_code(code for code in applies if applies[code])
+    def failure_codes(self) -> list[int]:
+        """12 for an early or repeated delivery, and 11 for a missing one."""
+        return list_failure_codes({name: summary.count_violations(self.rows, name) for name in COUNTS})
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether all runs were finished, and could have shown an early delivery."""
+        return not (self.missing or self.unchecked or any(row["cut_off"] for row in self.rows))
 
     @property
     def restrictions(self) -> list[str]:

@@ -11,10 +11,9 @@ from typing import Any
 
 from rich.text import Text
 
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import MeasurementResult
 from precede.checker.render.report import format_table
 from precede.checker.spark.storage import StoragePath
-from precede.checker.support.errors import HOLDS, INCOMPLETE
 from precede.checker.support.formats import STUDY_CLAIMS
 from ..outcome import HEADERS_NOTE
 from . import study_plots
@@ -24,7 +23,7 @@ from .result_tables import NO_SENDS_NOTE, UNMEASURED, build_tables, claim_groups
 from .study_folder import count_missing_points, load_rows
 
 
-class StudyReport(JobResult):
+class StudyReport(MeasurementResult):
     """The finished points of the study in `folder`; with `base_only`, only those under the paper's own loads."""
 
     trace = None
@@ -50,9 +49,9 @@ class StudyReport(JobResult):
         return study_plots.draw_figures(study, rows, folder, self.missing_by_group) if len(self.rows) else []
 
     @property
-    def exit_code(self) -> int:
-        """3 if points of the study are missing, else 0."""
-        return INCOMPLETE if self.missing else HOLDS
+    def is_complete(self) -> bool:
+        """Whether the study has all its points."""
+        return not self.missing
 
     def lines(self) -> Iterator[Text | str]:
         """Yield the tables, and the verdicts on the claims under the base load and under each variation."""

@@ -17,7 +17,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 from rich.text import Text
 
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import MeasurementResult
 from precede.checker.core.trace.values import printable
 from precede.checker.render.report import format_table
 from precede.checker.support.errors import EnvironmentProblem, UsageError
@@ -181,7 +181,7 @@ def _spark_message(error: Any) -> str:
     return " ".join(head or lines[:1])[:500]
 
 
-class QueryResult(JobResult):
+class QueryResult(MeasurementResult):
     """The first `rows` of a query, the names of its `columns`, and whether these rows are `complete`.
 
     `table` has the same rows in Arrow. `computed` counts the rows that were computed: all, if Parquet was written.

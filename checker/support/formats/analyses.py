@@ -184,7 +184,7 @@ ABLATION = Format(
             "show; empty if removing this step is enough",
         ),
         "labels[].note": (str | None, "why the model does not run, or what is not known, or null"),
-        "exit_code": (int, "0 when everything was decided, 3 otherwise"),
+        "exit_code": (int, "that of a check if the model is wrong; else 0 when everything was decided, or 3"),
         "notes": (list[str], "remarks"),
     },
 )

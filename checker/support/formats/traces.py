@@ -319,7 +319,7 @@ REPLAY = Format(
         "exit_code": (
             int,
             "0 when the replay is the same and the violation is not gone, 12 otherwise; with --expect-fixed, "
-            "0 when it is gone, 12 while it recurs, and else 3",
+            "0 when it is gone, 12 while it recurs, 11 if the run then gets stuck, and else 3",
         ),
         **RESTRICTION_FIELDS,
     },

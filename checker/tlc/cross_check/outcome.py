@@ -100,7 +100,7 @@ class CrossCheck(JobResult):
     @property
     def trace(self) -> Trace | None:
         """TLC's counterexample, executed by the Python model; None without one."""
-        return self.refutation.trace if self.refutation else self.replay.trace
+        return self.refutation.trace if self.refutation is not None else self.replay.trace
 
     @property
     def agree(self) -> bool:
@@ -127,15 +127,14 @@ class CrossCheck(JobResult):
         """`holds`, `violated`, `incomplete` or `disagree`; `not applicable` if the specification was only written."""
         if self.exit_code == DISAGREE:
             return Verdict.DISAGREE
-        return Verdict.HOLDS if self.holds else super().verdict
+        if self.exit_code == HOLDS:
+            return Verdict.HOLDS if self.holds else Verdict.NOT_APPLICABLE
+        return Verdict.INCOMPLETE if self.exit_code == INCOMPLETE else Verdict.VIOLATED
 
     @property
     def holds(self) -> bool:
         """Whether both explored the whole bound, found no violation, and agree."""
         return self.precede is not None and self.exit_code == HOLDS
-
-    def __bool__(self) -> bool:
-        return self.holds
 
     @property
     def exit_code(self) -> int:
@@ -156,7 +155,7 @@ class CrossCheck(JobResult):
     @property
     def restrictions(self) -> list[str]:
         """What either search has left out; without precede's search, what a generated module leaves out."""
-        if self.refutation:
+        if self.refutation is not None:
             return self.refutation.restrictions
         return [*(self.tlc.caveats if self.tlc else ()), *self._list_omissions()]
 
@@ -203,7 +202,7 @@ class CrossCheck(JobResult):
         trace = None
         with suppress(PrecedeError):  # the Python model cannot take TLC's steps
             trace = self.trace
-        if trace is None or trace.violation is None or self.refutation:
+        if trace is None or trace.violation is None or self.refutation is not None:
             return list(self.text)
         verdict = f"violated: {trace.violation.property}; in runs of {describe_bounds(trace.bounds)}"
         verdict += "; says TLC, but precede disagrees" if self._differences else ""
@@ -214,7 +213,7 @@ class CrossCheck(JobResult):
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON object of `precede tlc`; if *written*, a list of files; if *refuted*, that of `check`."""
-        if self.refutation:
+        if self.refutation is not None:
             return self.refutation.as_json()
         if self.written is not None:
             return WRITTEN_SPEC.document(

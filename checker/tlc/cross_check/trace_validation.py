@@ -20,7 +20,7 @@ from precede.checker.core.result import Schedule
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.event_text import describe
 from precede.checker.core.tla_specs import SPEC_MODULES, require_expressible
-from precede.checker.support.errors import DISAGREE, HOLDS, INCOMPLETE, EnvironmentProblem
+from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.formats import VALIDATION
 from precede.checker.support.java import find_jar, find_java
@@ -53,18 +53,13 @@ class ValidationResult(JobResult):
     @property
     def verdict(self) -> str:
         """`agree` if the specification allows the run, `disagree` if it does not, or `incomplete`."""
-        return {HOLDS: Verdict.AGREE, DISAGREE: Verdict.DISAGREE}.get(self.exit_code, Verdict.INCOMPLETE)
+        if self.stopped:
+            return Verdict.INCOMPLETE
+        return Verdict.AGREE if self.refused is None else Verdict.DISAGREE
 
     def lines(self) -> list[str]:
         """Return the explanation."""
         return [self.explanation]
-
-    @property
-    def exit_code(self) -> int:
-        """The exit code: 0 if the run is allowed, 1 if specification and model disagree, 3 if TLC was stopped."""
-        if self.stopped:
-            return INCOMPLETE
-        return HOLDS if self.refused is None else DISAGREE
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede trace validate --json`."""

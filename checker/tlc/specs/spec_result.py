@@ -132,9 +132,6 @@ class SpecResult(JobResult):
         """Whether TLC explored all states and found no violation."""
         return self.verdict is Verdict.HOLDS
 
-    def __bool__(self) -> bool:
-        return self.holds
-
     @property
     def transitions(self) -> int | None:
         """The generated states without the initial ones."""

@@ -89,7 +89,7 @@ def _describe_error(error: Exception) -> str:
 
 
 def _note_failure(result: RuleResult | None, reason: str) -> None:
-    if result and result.proof:
+    if result and result.proof is not None:
         result.uncompared = reason
     elif result:
         result.reason = reason

@@ -98,15 +98,15 @@ class RuleResult:
     def as_json(self) -> dict[str, Any]:
         """Return the field `rule` of a theorem."""
         proof, bounds = self.proof, self.agrees_within
-        invariant = proof.invariant if proof else []
+        invariant = proof.invariant if proof is not None else []
         return {
             "buffer": self.buffer,
-            "proved": proof.proved if proof else [],
+            "proved": proof.proved if proof is not None else [],
             "reason": self.reason,
             "direct_model": self.direct_model,
-            "channel": proof and proof.question.bounds.channel,
+            "channel": None if proof is None else proof.question.bounds.channel,
             "invariant": [{"about": conjunct.holder, "text": conjunct.text} for conjunct in invariant],
-            "hypotheses": proof.hypotheses if proof else [],
+            "hypotheses": proof.hypotheses if proof is not None else [],
             "agrees": self.agrees,
             "agrees_within": bounds and {"processes": bounds.processes, "sends": bounds.sends},
             "long_runs": [{"processes": run.processes, "messages": run.messages} for run in self.long_runs],
