@@ -196,7 +196,7 @@ def list_promised_commands() -> list[str]:
     """Return the commands for --promise: the manual's names and models, each kind of search and job, and programs."""
     commands = [f"flags {name}" for name in sorted(find_in_manual(r"\bprecede ([a-z][a-z-]*)"))]
     commands += [f"import {path}" for path in sorted(find_in_manual(r"\bprecede(?:\.\w+)*"))]
-    commands += [f"check {model} --sends 2" for model in list_user_models() if model.startswith("manual/")]
+    commands += [f"check {model} --sends 2 --strict" for model in list_user_models() if model.startswith("manual/")]
     commands += [f"check {name} {search}" for name in MODEL_KINDS for search in SEARCHES]
     commands += [f"check {arguments}" for arguments in LONG_VIOLATIONS]
     commands += [f"python {PROGRAMS}/{file.name}" for file in sorted((ROOT / PROGRAMS).glob("run_*.py"))]
