@@ -37,6 +37,8 @@ class BSSChanged(Model):
     assumes = "reliable FIFO channels; every message goes to the other members of a group"
     size = "a counter for each member of each group whose vector has changed"
     claims = ("CausalOrder", "Delivery", "NoNeedlessDelay")
+    # A message can only go to a group.
+    waives = ("SendProgress",)
     channel = "fifo"
     direct = False
 

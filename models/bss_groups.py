@@ -37,6 +37,8 @@ class BSSGroups(Model):
     assumes = "reliable, asynchronous channels, FIFO or not; every message goes to the other members of a group"
     size = "a counter for each member of each group"
     claims = ("CausalOrder", "Delivery", "NoNeedlessDelay")
+    # A message can only go to a group.
+    waives = ("SendProgress",)
 
     groups: tuple[frozenset[int], ...] = parameter(
         (), "the groups; by default every set of two or more processes is one"

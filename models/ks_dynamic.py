@@ -47,7 +47,8 @@ class KSDynamic(KS):
     title = "Kshemkalyani-Singhal with processes that join and leave"
     source = "A. Kshemkalyani, M. Singhal, Distributed Computing 11(2):91-111, 1998, Section 4.5"
     claims = ("CausalOrder", "Delivery", "NoNeedlessDelay")
-    waives = ("SendProgress",)  # nobody sends from or to a process that has left
+    # Nobody sends from or to a process that has left.
+    waives = ("SendProgress",)
     direct = False
     state_facts = Model.state_facts
     packet_facts = Model.packet_facts
