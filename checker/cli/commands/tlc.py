@@ -113,7 +113,7 @@ def _count_values(command: click.Command, ctx: click.Context) -> dict[str, int]:
 @model_argument
 @declared_options(SpecOptions, "config", "constant", "invariant", "library", "messages", "sender", "receiver")
 @declared_options(SpecOptions, "possible", "verbose")
-@declared_option(SpecOptions, "deadlock", flag="--deadlock/--no-deadlock", default=None)
+@declared_option(SpecOptions, "deadlock")
 @declared_option(SpecOptions, "tlc_options", hidden=True)  # `parse_args` writes it
 @declared_options(TlcOptions, without=("scenario",))
 @declared_option(TlcOptions, "scenario", hidden=True)  # accepted only to say why TLC cannot follow one
