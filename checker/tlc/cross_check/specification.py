@@ -15,7 +15,7 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.tla_specs import SPEC_MODULES, list_extended_modules, read_module
 from precede.checker.support.errors import UsageError
 from precede.checker.support.output_kinds import SOURCE
-from precede.checker.support.outputs import Output, require_folder, write_outputs
+from precede.checker.support.outputs import Output, require_folder, require_outputs, write_outputs
 from precede.checker.support.shell import format_command
 from .configuration import NO_DEADLOCK_CHECK, format_configuration, select_invariants
 from .custom_specs import use_specification
@@ -142,7 +142,8 @@ def prepare_spec_files(problem: Problem, folder: Path) -> list[Output]:
     files[folder / f"{name}.cfg"] = config + NO_DEADLOCK_CHECK
     outputs = [Output("--write-spec", file, SOURCE, text.encode()) for file, text in files.items()]
     if folder.exists():  # a refusal should not have to wait for the comparison
-        require_folder(folder, "--write-spec", {file.name: SOURCE for file in files})
+        require_folder(folder, "--write-spec", {})
+        require_outputs(outputs)
     return outputs
 
 
