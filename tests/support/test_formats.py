@@ -41,10 +41,10 @@ def json_commands(group, path=()):
 
 def test_every_command_that_writes_json_is_among_these_tests():
     assert set(json_commands(cli)) == {
-        "check", "list", "trace replay", "tlc", "demo", "bench", "ablate", "assumptions", "compare", "sizes", "bounded",
-        "trace validate", "prove", "minimal", "audit", "explore", "query", "growth",
+        "check", "list", "trace replay", "tlc", "demo", "bench", "ablate", "assumptions", "compare",
+        "trace validate", "prove", "minimal", "audit", "explore", "query",
         "study claims", "study simulate", "study throughput", "study compare",
-        "claims", "readings", "trace shrink", "seek", "run",
+        "claims", "trace shrink", "run",
     }  # fmt: skip
     assert set(FORMATS) == {
         "RESULT", "TRACE", "REPLAY", "TLC", "DEMO", "LIST", "BENCH", "ABLATION", "ASSUMPTIONS", "SIZES", "COMPARE",
@@ -124,7 +124,7 @@ def test_tlc_writes_its_format(capsys):
 
 
 def test_a_bounded_check_writes_its_format(capsys):
-    document = run_for_json(capsys, "bounded", "rst", "--steps", "4", "--reading", "RST-1b")
+    document = run_for_json(capsys, "check", "rst", "--engine", "z3", "--steps", "4", "--reading", "RST-1b")
     assert document["properties"]["CausalOrder"]["explanation"]
     assert_format(document, formats.BOUNDED)
 
@@ -139,7 +139,8 @@ def test_formats_are_named_in_one_file_only():
     format."""
     named = {path.name for path in (ROOT / "checker").rglob("*.py") if '"format": ' in path.read_text()}
     # The runtime is installed alone and may not import the formats, so it names its file of steps itself.
-    assert named == {"common.py", "result_cache.py", "read_stats.py", "step_records.py"}
+    writers = {"common.py", "result_cache.py", "read_stats.py", "step_records.py"}
+    assert named == writers | {"output_kinds.py", "event_log.py"}  # these two only recognise a file by its start
 
 
 def test_the_manual_names_every_field_of_results_and_traces():
@@ -157,7 +158,7 @@ def test_minimal_writes_its_format(capsys):
 
 @pytest.mark.slow
 def test_growth_writes_a_row_for_each_engine_and_bound(capsys):
-    document = run_for_json(capsys, "growth", "rst", "--sends", "2", "--engine", "histories", "--engine", "states")
+    document = run_for_json(capsys, "bench", "rst", "--sends", "1..2", "--engine", "histories", "--engine", "states")
     assert [(row["sends"], row["engine"], row["objects"]) for row in document["rows"]] == [
         (1, "histories", 24), (1, "states", 25), (2, "histories", 147), (2, "states", 484),
     ]  # fmt: skip
@@ -214,7 +215,9 @@ def test_verdicts_on_claims_and_readings_write_one_format(capsys):
 
 def test_directed_search_and_shrinking_write_their_formats(capsys, tmp_path):
     trace, small = str(tmp_path / "x.json"), str(tmp_path / "y.json")
-    document = run_for_json(capsys, "seek", "rst", "--reading", "RST-1b", "--runs", "200", "--trace", trace)
+    document = run_for_json(
+        capsys, *["check", "rst", "--search", "directed", "--reading", "RST-1b", "--runs", "200", "--trace"], trace
+    )
     assert document["properties"]["CausalOrder"]["trace_length"] == 4
     assert_format(document, formats.SEEK)
     document = run_for_json(capsys, "trace", "shrink", trace, "-o", small)

@@ -220,7 +220,8 @@ def test_a_seed_gives_the_same_runs_everywhere(tmp_path: Path) -> None:
     answers = []
     for hashing in ("1", "2"):
         done = subprocess.run(
-            [sys.executable, "-c", COMMAND, "seek", "ks", "--reading", "KS-2a", "--processes", "4", "--sends", "5",
+            [sys.executable, "-c", COMMAND, "check", "ks", "--search=directed", "--reading=KS-2a",
+             "--processes", "4", "--sends", "5",
              "--runs", "150", "--seed", "7", "--json", "-"],
             env=os.environ | {"PYTHONHASHSEED": hashing}, capture_output=True, text=True, check=False,
         )  # fmt: skip
