@@ -113,8 +113,10 @@ class SampledOutcome(CheckOutcome):
         """Yield the verdict and the violating run; without one, the text for the bound and what was sampled."""
         if (trace := self.trace) is None:
             yield from super().lines()
-            if not self.samples.stopped:
-                most = max(sample.processes for sample in self.samples.taken)
+            bounds, taken = self.problem.bounds, self.samples.taken
+            larger = [each for each in taken if each.processes > bounds.processes or each.sends > bounds.sends]
+            if larger and not self.samples.stopped:
+                most = max(sample.processes for sample in larger)
                 yield Text(f"also sampled longer runs with up to {most} processes: none fails")
             return
         from precede.checker.render.run_report import counterexample_lines

@@ -80,6 +80,13 @@ def test_a_right_model_gets_one_line(model, in_folder):
     assert result.holds and result.lines()[-1] == "also sampled longer runs with up to 12 processes: none fails"
 
 
+@pytest.mark.slow
+@pytest.mark.samples
+def test_samples_within_the_bound_are_not_called_longer():
+    result = check("bss", processes=2, sends=2, sends_per_process=1, workers=1)
+    assert result.holds and not any("longer runs" in line for line in result.lines())
+
+
 @pytest.mark.samples
 def test_a_model_that_is_wrong_with_more_processes_is_told_how_to_declare_its_size():
     result = check(ToThree, sends=2, workers=1)
