@@ -86,7 +86,7 @@ def _negate(item: UserProperty) -> UserProperty:
 def _find_answers(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> list[Answer]:
     """Answer the questions whose negations are the properties of `problem`."""
     calls, search = ModelCalls(problem.calls.loaded, problem.bounds), replace(problem.search, ends_early=False)
-    problem, started = replace(problem, calls=calls, search=search), search_time()
+    problem, started = replace(problem, calls=calls, search=search, checks_senders=False), search_time()
     if options.mode is Mode.DIRECTED:
         return list(_sample(options, problem, progress))
     answers = _search_short_runs_first(problem, progress)

@@ -104,13 +104,15 @@ def sample_beyond(
     """
     left_out = {SEND_PROGRESS.name} | (set() if problem.calls.has_facts() else {MINIMALITY.name})
     properties = tuple(item for item in problem.properties if property_name(item) not in left_out)
-    # Only if it is asked for by name: a model with a log of a fixed size may refuse all further sends.
-    if SEND_PROGRESS.name in problem.properties:
+    is_named = SEND_PROGRESS.name in problem.properties
+    if is_named or problem.checks_senders:
         properties += (IMPLIED_SEND_PROGRESS,)
     if not properties:
         return Samples()
     with LimitMonitor(problem.limits or Limits(), None) as watch:
         sampler = _Sampler(replace(problem, properties=properties), processes, seed, watch, on_text)
+        if not is_named:  # a model with a log of a fixed size may refuse the sends that exceed the bound
+            sampler.owed_sends = problem.bounds.sends
         with record_early_stop(watch):
             sampler.take_samples(runs)
     return replace(sampler.samples, stopped=watch.reason, seconds=watch.seconds)
@@ -146,6 +148,7 @@ class _Sampler:
         self._processes = sorted({bounds.processes, *processes})
         self._calls_for = cache(lambda count: MeteredCalls(self._loaded, self._bounds_for(count)))
         self._search: RoundSearch | None = None
+        self.owed_sends = inf
         self.samples = Samples()
 
     def _bounds_for(self, processes: int) -> Bounds:
@@ -188,6 +191,7 @@ class _Sampler:
         """Count the runs in `sample`. Raises the errors of the model and the properties."""
         calls, seed = self._calls_for(sample.processes), f"{self._seed} {plan.senders} {plan.rounds}"
         self._search = search = RoundSearch(calls, self._problem.properties, seed, plan)
+        search.owed_sends = self.owed_sends
         if runs < inf:
             search.last_work = inf
         stats = search.statistics

@@ -61,6 +61,41 @@ def test_no_theorem_stands_if_a_sender_is_blocked_beyond_the_bound():
     assert (result.exit_code, result.trace.violation.property) == (12, "SendProgress")
 
 
+def write_refusing(condition, declaration=""):
+    text = Path("mute.py").read_text().replace("state[message.sender] < 1", f"not ({condition})")
+    Path("mute.py").write_text(f"{text}\n    {declaration}\n")
+    return "mute.py:Mute"
+
+
+@pytest.mark.slow
+@pytest.mark.samples
+@pytest.mark.parametrize(
+    ("job", "condition"),
+    [
+        (precede.check, "message.sender > 4"),
+        (precede.prove, "message.sender > 4"),
+        (precede.prove, "message.sender > 1 and message.number > 6"),
+    ],
+)
+def test_the_samples_find_that_only_some_senders_are_blocked(job, condition):
+    result = job(write_refusing(condition), sends=2)
+    assert (result.exit_code, result.trace.violation.property) == (12, "SendProgress")
+
+
+@pytest.mark.slow
+@pytest.mark.samples
+@pytest.mark.parametrize(("job", "declaration"), [(precede.check, ""), (precede.prove, "sends = 6")])
+def test_a_log_of_a_fixed_size_is_no_false_alarm(job, declaration):
+    assert job(write_refusing("message.number > 6", declaration), sends=2).exit_code == 0
+
+
+@pytest.mark.slow
+@pytest.mark.samples
+def test_a_blocked_sender_answers_no_question():
+    result = precede.check(write_refusing("message.sender > 4"), sends=2, possible=lambda packet: False)
+    assert result.possible["<lambda>"]["answer"] == "never"
+
+
 @pytest.mark.slow
 def test_a_sender_that_only_waits_makes_progress():
     result = precede.check("slips.py:Acked", sends=3)

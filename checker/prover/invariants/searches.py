@@ -161,7 +161,10 @@ class Searches:
         from precede.checker.search.beyond import sample_beyond
 
         outcome, limits = self.outcome, Limits(seconds=self.seconds_left())
-        problem = replace(outcome.question, properties=(*outcome.question.properties, *self.also_sought), limits=limits)
+        # A theorem is about any number of sends, so a blocked sender counts after any number.
+        senders = [SEND_PROGRESS.name] if outcome.question.checks_senders else []
+        properties = (*outcome.question.properties, *self.also_sought, *senders)
+        problem = replace(outcome.question, properties=properties, limits=limits)
         samples = sample_beyond(problem, self.on_text)
         if (trace := samples.violation) and trace.violation:
             outcome.violated, outcome.trace = [trace.violation.property], replace(trace, source="precede prove")

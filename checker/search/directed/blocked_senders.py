@@ -10,6 +10,7 @@ from dataclasses import replace
 from random import Random
 
 from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem_options import read_declarations
 from precede.checker.core.property_records import SEND_PROGRESS
 from precede.checker.core.result import Counterexample, Event, SendEvent
 from precede.checker.core.semantics import Run
@@ -30,6 +31,7 @@ def find_blocked_sender(calls: ModelCalls, tick: Callable[[str], None]) -> tuple
     `tick` receives a progress message, and may raise to stop the search.
     """
     sends = SEMANTIC_SENDS if calls.model.semantic else LONG_RUN_SENDS
+    sends = min(sends, read_declarations(calls.model).get("sends", sends))
     bounds = replace(calls.bounds, sends=sends, sends_per_process=None)
     run, random = Run(ModelCalls(calls.loaded, bounds), bounds), Random(0)
     send = SendEvent(1, bounds.destination_sets(1)[0])

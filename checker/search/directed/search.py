@@ -96,6 +96,8 @@ class GuidedSearch:
         self._sought = list_sought(self._undecided)
         self._shared_steps: dict[Any, Any] = {}
         self.last_step = inf  # at which the search may end; see `end_soon`
+        self.owed_sends = inf
+        """`IMPLIED_SEND_PROGRESS` lets the model refuse once a run has so many sends."""
 
     @property
     def is_decided(self) -> bool:
@@ -228,7 +230,9 @@ class GuidedSearch:
             failure = replay_failure(self.calls, self.bounds, self._scenario, properties, schedule, error)
             raise failure from failure.__cause__
         if walk.blocked_after is not None and IMPLIED_SEND_PROGRESS in self._undecided:
-            walk.violations.setdefault(IMPLIED_SEND_PROGRESS, walk.blocked_after)
+            sends = sum(isinstance(event, SendEvent) for event in walk.schedule[: walk.blocked_after])
+            if sends < self.owed_sends:
+                walk.violations.setdefault(IMPLIED_SEND_PROGRESS, walk.blocked_after)
         return walk
 
     def _plan_walk(self, run: Run, monitor: Monitor, number: int, rng: Random) -> Walk:
