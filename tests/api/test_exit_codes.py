@@ -72,6 +72,7 @@ def test_a_measurement_is_true_if_it_is_complete_and_meets_no_violation():
     assert precede.simulate("clocks.py", measured=5)
     assert precede.check("clocks.py", sends=2, sizes=True)
     assert precede.simulate("slips.py:Never", measured=5).exit_code == 11
+    assert run(["study", "simulate", "slips.py:Never", "--measured", "5"]) == 11
 
 
 def test_models_that_never_deliver_are_not_compared():

@@ -17,7 +17,6 @@ from precede.checker.api.paper_study import StudyOptions, run_study, study_claim
 from precede.checker.api.simulation import SimulateOptions, run_simulation
 from precede.checker.api.throughput import ThroughputOptions, run_throughput
 from precede.checker.spark.storage import parse_storage_path
-from precede.checker.support.errors import ModelError
 from precede.checker.support.outputs import STDOUT
 from precede.checker.support.progress import ProgressLine
 from ..common import completion
@@ -137,16 +136,13 @@ def simulate(json_target: str | None, **values: Any) -> int:
     """Simulate MODEL, built-in or path.py:Class, or a program under a workload.
 
     Counts violations of causal order, duplicates and messages that never came, and measures sizes and waits. The exit
-    code is 75 if a message was never delivered; early and repeated deliveries leave it at 0.
+    code is 12 after an early or repeated delivery, and 11 after a missing one.
     """
     options = SimulateOptions(**values)
     require_command_outputs()
     with ProgressLine() as progress:
         result = run_simulation(options, progress)
     report(result, json_target=json_target)
-    if missing := result.figures["never_delivered"]:
-        copies = "1 copy of a message was" if missing == 1 else f"{missing:,} copies of messages were"
-        raise ModelError(f"{result.model.name}: {copies} never delivered")
     return result.exit_code
 
 
