@@ -17,9 +17,11 @@ from precede.checker.core.job_result import MeasurementResult
 from precede.checker.core.limits import Limits
 from precede.checker.core.packet_sizes import describe_estimates
 from precede.checker.core.problem import Problem
+from precede.checker.core.problem_options import add_implied_properties
 from precede.checker.core.trace import Trace, record_trace, write_trace
 from precede.checker.render.report import describe_bounds, fit_lines, format_readings, format_table
 from precede.checker.search.outcome import CheckOutcome
+from precede.checker.search.vacuity_checks import add_sending_report
 from precede.checker.support.errors import ConfigurationError, ModelError
 from precede.checker.support.formats import ABLATION
 from precede.checker.support.progress import Progress, format_progress
@@ -59,7 +61,12 @@ class AblationReport(MeasurementResult):
         properties = problem.properties if keeps_properties else default_properties(problem.calls)
         self.ablation = Ablation(problem.calls, problem.bounds, properties, limits, measures_sizes=not keeps_properties)
         self.baseline = self.ablation.run_baseline(lambda progress: on_text(format_progress(progress)))
-        self._check = CheckOutcome(replace(problem, properties=properties), self.baseline, verbose=False)
+        problem = replace(problem, properties=properties)
+        if not keeps_properties and self.baseline.verdict == Verdict.HOLDS:
+            with_senders = add_sending_report(add_implied_properties(problem), self.baseline)
+            if with_senders.verdict == Verdict.VIOLATED:
+                self.baseline = with_senders
+        self._check = CheckOutcome(problem, self.baseline, verbose=False)
         self.notes = [*problem.notes, *([NOTHING_REMOVED] if self.failure_codes else self._general_notes())]
         self.trace_files: dict[str, dict[str, str]] = {}
         """The files that were written, by the label of the step and by property."""

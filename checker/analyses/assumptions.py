@@ -19,7 +19,7 @@ from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.problem_options import AnyModel
-from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY
+from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY, SEND_PROGRESS
 from precede.checker.core.result import Result
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits
@@ -64,7 +64,7 @@ SWITCHES: dict[str, dict[str, Any]] = {
 With "fifo", a packet that has to wait may be overtaken on its channel; with "fifo-delivery" it may not. A message to
 oneself goes through the "network", or is delivered "at-send".
 """
-ABBREVIATIONS = {CAUSAL_ORDER.name: "CO", INTEGRITY.name: "int", DELIVERY.name: "stuck"}
+ABBREVIATIONS = {CAUSAL_ORDER.name: "CO", INTEGRITY.name: "int", DELIVERY.name: "stuck", SEND_PROGRESS.name: "blocked"}
 NOTHING_IN_TRANSIT = "no packet is ever in transit, so none can be duplicated or lost"
 NOTHING_SENT = "no message was ever sent"
 BLOCKED_SENDER = "a sender can be blocked for ever (SendProgress)"
@@ -178,7 +178,7 @@ def _parse_cell(entry: Mapping[str, Any]) -> Cell:
     groups = tuple(map(frozenset, entry["bound"]["groups"]))
     bound = Bounds(**{**entry["bound"], "groups": groups})
     cell = Cell(**{**entry, "bound": bound})
-    if cell.switch not in SWITCHES or cell.property not in (None, *PROPERTIES) or not isinstance(cell.warning, str):
+    if cell.switch not in SWITCHES or cell.property not in (None, *ABBREVIATIONS) or not isinstance(cell.warning, str):
         raise ValueError
     return cell
 
@@ -226,9 +226,14 @@ def _compute_cell(loaded: LoadedModel, switch: str, bound: Bounds, on_progress: 
 
 
 def _explore(loaded: LoadedModel, bound: Bounds, on_progress: Callable[[Progress], None]) -> Result:
-    """Check one cell. Where all holds, also find out whether a sender can be blocked, which gives a warning."""
+    """Check one cell. Where all holds, also find out whether a sender can be blocked.
+
+    That violates SendProgress in a plain run. After a fault, or for a message to itself, it gives a warning.
+    """
+    is_plain = not any(bound.faults) and bound.self_addressed == "forbidden"
     limits = Limits(states=MAX_STATES)
     problem = Problem(ModelCalls(loaded, bound), bound, PROPERTIES, search=STATE_SEARCH, limits=limits)
+    problem = replace(problem, checks_senders=is_plain and SEND_PROGRESS.name not in loaded.model.waives)
     result = model_check(problem, on_progress)
     if result.verdict == Verdict.HOLDS:
         result = add_sending_report(problem, result, on_progress)

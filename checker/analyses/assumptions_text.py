@@ -19,6 +19,7 @@ LEGEND = (
     "CO 4, int 4   violated: CausalOrder or Integrity, by a shortest run of 4 steps",
     "stuck 2       Delivery is violated, by a stuck state after 2 steps; stuck 7*: by a run of 7 steps that goes on for"
     " ever",
+    "blocked 2     SendProgress is violated: after 2 steps, a sender is blocked for ever",
     "n/a           not applicable: the model or the system has no such runs (--json says why)",
     "incomplete    no violation within the limit on states, or the model failed (--json says which)",
     "unordered, fifo, fifo-del(ivery) replace the channel; the other columns have the one that the model is made for",

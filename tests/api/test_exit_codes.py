@@ -93,3 +93,27 @@ def test_a_repair_must_deliver_what_it_holds_back(repair, code):
     result = replay_as_fixed(repair)
     assert result.exit_code == code and bool(result) == (code == 0)
     assert ("violates Delivery" in str(result)) == (code == 11)
+
+
+BLOCKED = """\
+from precede.models import Model, Packet, Step
+
+class Blocked(Model):
+    load = "broadcast"
+    def start(self, me, processes):
+        return 0
+    def send(self, state, message):
+        if message.sender == message.number == 1:
+            return Step(state, [Packet(1, d, message, None) for d in message.dests])
+    def receive(self, state, packet):
+        state += 1  # R1
+        return Step(state, delivered=[packet.message])
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["ablate", "assumptions"])
+def test_an_analysis_of_a_model_whose_senders_block_is_no_success(command, tmp_path, capsys):
+    (tmp_path / "blocked.py").write_text(BLOCKED)
+    assert run([command, str(tmp_path / "blocked.py"), "--sends", "2"]) == 12
+    assert "violated: SendProgress" in capsys.readouterr().out
