@@ -25,6 +25,9 @@ CASES = Path(__file__).parents[1] / "cases" / "tla" / "misleading"
 ROWS = {
     "Totals.tla --no-deadlock": (12, "violated: invariant Conserved"),
     "Stage.tla": (12, "violated: property Refines"),
+    "Summed.tla --invariant Small": (12, "Small is false after step 2"),
+    "Parcels.tla --invariant Once": (12, "violated: invariant Once"),
+    "Member.tla --invariant NoNine": (12, "violated: invariant NoNine"),
     "Stamp.tla --invariant NotAhead": (12, "violated: invariant NotAhead"),
     "Links.tla --invariant Small": (12, "violated: invariant Small"),
     "Gate.tla --invariant Closed": (12, "violated: invariant Closed"),
@@ -51,6 +54,7 @@ ROWS = {
 }
 """The exit code and some words of the answer."""
 IN_CI = ("Totals", "Stamp", "Links", "Gate", "Depth", "Retry", "Wake", "Local", "Twice", "Mended.tla --invariant")
+IN_CI += ("Summed", "Parcels", "Member")
 
 
 @pytest.fixture(autouse=True)
@@ -82,6 +86,7 @@ def test_the_verdict_is_right(line, capsys):
     ("file", "formula"),
     [
         ("Capped.tla", {"invariant": "Small"}),
+        ("Kept.tla", {"invariant": "Small"}),
         pytest.param("Fair.tla", {"property": "Never"}, marks=pytest.mark.release_only),
     ],
 )
@@ -92,6 +97,29 @@ def test_a_defect_without_a_rewriting_is_incomplete_and_a_current_tlc_refuses(fi
         assert "no violation was found" not in " ".join(str(result).split())
     else:
         assert result.verdict == "error"
+
+
+@needs_java
+@pytest.mark.external
+@pytest.mark.parametrize(
+    "draw",
+    [
+        "RandomSubset(9, 1..999)",
+        pytest.param("RandomElement(1..999999)", marks=pytest.mark.release_only),
+        pytest.param("TLCEval(RandomSubset(9, 1..999))", marks=pytest.mark.release_only),
+    ],
+)
+def test_a_random_constant_does_not_differ_from_itself(draw, tmp_path):
+    file = tmp_path / "Drawn.tla"
+    file.write_text(
+        "---- MODULE Drawn ----\nEXTENDS Naturals, Randomization, TLC\nCONSTANT Key\nVARIABLE k\n"
+        f"Draw == {draw}\nInit == k = Key\nNext == UNCHANGED k\nSame == k = Key\n====\n"
+    )
+    file.with_suffix(".cfg").write_text("INIT Init NEXT Next CONSTANT Key <- Draw INVARIANT Same")
+    result = precede.tlc(file)
+    is_drawn_once = "TLCEval" in draw and not select_jar().is_old
+    reason = "draws at random" if is_drawn_once else "draws a random constant anew at each use"
+    assert result.exit_code == 3 and reason in result.stopped
 
 
 @needs_java
@@ -135,7 +163,7 @@ def test_a_late_build_of_the_stable_branch_has_the_old_defects(tmp_path):
     stable = write_jar(tmp_path / "stable.jar", "2024-08-05", "tool/impl/Tool")
     current = write_jar(tmp_path / "current.jar", "2026-04-29", "tool/impl/Tool", "module/TLCGetSet")
     assert {615, 726, 1302} <= {defect.issue for defect in DEFECTS if defect.affects(stable)}
-    assert {defect.issue for defect in DEFECTS if defect.affects(current)} == {1407, 1432, 819}
+    assert {defect.issue for defect in DEFECTS if defect.affects(current)} == {648, 1407, 1432, 819}
     assert max(defect.fixed for defect in DEFECTS if defect.fixed != NOT_FIXED) == LATEST_FIX
 
 

@@ -14,8 +14,9 @@ from typing import NamedTuple
 
 from .cached_arguments import find_stale_argument
 from .checked_formulas import BEHAVIOUR, PROPERTIES, STANDARD_MODULES, CheckedFormulas, origin_of
+from .nondeterminism import EFFECTS, RANDOM
 from .syntax_tree import DEFINITION, Level, Node, Span, read_node
-from .value_flow import FUNCTIONS, ITSELF, ValueFlow
+from .value_flow import FUNCTIONS, ITSELF, RECURSIVE, ValueFlow
 from .workspace import Workspace
 
 # Templates, in which {} is the expression that is rewritten.
@@ -38,6 +39,8 @@ JAVA_MODULES = ("Sequences", "Bags", "TLC", "Functions", "SequencesExt", "Finite
 """The modules with operators in Java that take operators."""
 NAME_LISTS = re.compile(r"\b(?:RECURSIVE|DEFS?)\s+(?:[\w!]+(?:\([\s_,]*\))?\s*,\s*)*[\w!]+")
 """The lists that name definitions without being expressions."""
+BAG_BUILDERS = [("Bags", name) for name in ("\\oplus", "BagUnion", "BagOfAll", "SetToBag")]
+"""The operators that may leave the members of a bag unsorted."""
 TEMPORAL_OPERATORS = ("[]", "<>", "~>")
 
 
@@ -83,9 +86,12 @@ def find_name_clash(spec: Specification) -> Trigger | None:
     origins = {origin_of(node.symbol) for node in uses if node.symbol is not None}
     renamed = {symbol for symbol in tree.all_definitions if origin_of(symbol) in origins}
     mentions = [(symbol, symbol) for symbol in renamed if symbol.span.module == origin_of(symbol)[0]]
+    # In its own definition, a recursive function is a bound variable.
+    recursions = (part for symbol in renamed for part in symbol.parts if part.builtin == RECURSIVE)
+    mentioned = renamed.union(*(part.follow("boundSymbols/unbound/FormalParamNodeRef") for part in recursions))
     for module in tree.modules.values():
         for unit in module.follow("*[UID]"):
-            mentions += [(node, node.symbol) for node in _iter_applications(unit) if node.symbol in renamed]
+            mentions += [(node, node.symbol) for node in _iter_applications(unit) if node.symbol in mentioned]
     spans = [span for node, symbol in mentions for span in _find_name(spec.workspace, node.span, symbol.plain_name)[:1]]
     for module_name, name in origins:
         spans += _find_listed_name(spec.workspace, module_name, name)
@@ -152,12 +158,16 @@ def find_temporal_constant(spec: Specification) -> Trigger | None:
     return _rewrite(constants, constants, STATE_PREDICATE)
 
 
-def find_random_constant(spec: Specification) -> Trigger | None:
-    """Find a constant that the configuration replaces by a random value."""
+def find_random_constant(spec: Specification, can_cache: bool = False) -> Trigger | None:
+    """Find a constant that the configuration replaces by a random value. If TLC `can_cache`, TLCEval fixes that."""
     formulas = spec.formulas
+
+    def expand(node: Node) -> list[Node]:
+        return [] if can_cache and formulas.origin(node) == ("TLC", "TLCEval") else formulas.expand(node)
+
     constants = [one.body for one in formulas.overrides.values() if not one.parameters and not one.body.level]
-    draws = set(spec.list_calls("TLC", "RandomElement"))
-    return next((Trigger(node) for node in formulas.walk(constants) if node in draws), None)
+    draws = {node for node in spec.flow.nodes if EFFECTS.get(formulas.origin(node)) == RANDOM}
+    return next((Trigger(node) for node in formulas.walk(constants, expand) if node in draws), None)
 
 
 def find_printed_function(spec: Specification) -> Trigger | None:
@@ -165,7 +175,8 @@ def find_printed_function(spec: Specification) -> Trigger | None:
 
     def is_unsorted(node: Node) -> bool:
         has_tuples = node.builtin in FUNCTIONS and len(node.findall("boundSymbols/bound/FormalParamNodeRef")) > 1
-        return has_tuples or spec.formulas.origin(node) == ("TLC", "@@")
+        origin = spec.formulas.origin(node)
+        return has_tuples or origin == ("TLC", "@@") or origin in BAG_BUILDERS
 
     printed = [call.operands[0] for call in spec.list_calls("TLC", "Print", "PrintT")]
     graph = spec.flow.trace([(node, ITSELF) for node in printed], lambda value: is_unsorted(value[0]))
@@ -175,9 +186,15 @@ def find_printed_function(spec: Specification) -> Trigger | None:
 
 def find_always_conjunct(spec: Specification) -> Trigger | None:
     """Find a conjunct `[]P` of the specification with a state predicate P."""
-    conjuncts = spec.formulas.list_conjuncts(spec.formulas.roots("SPECIFICATION"))
-    boxes = (node for node in conjuncts if node.builtin == "[]")
-    return next((Trigger(node) for node in boxes if node.operands[0].level is Level.STATE), None)
+    formulas = spec.formulas
+
+    def find_level(operand: Node) -> Level:
+        """A parameter has the level of a constant, so look at what it stands for."""
+        parts = formulas.walk([operand], lambda node: [] if node.level else spec.flow.expand(node))
+        return max(part.level for part in parts)
+
+    boxes = (node for node in formulas.list_conjuncts(formulas.roots("SPECIFICATION")) if node.builtin == "[]")
+    return next((Trigger(node) for node in boxes if find_level(node.operands[0]) is Level.STATE), None)
 
 
 def find_strong_fairness(spec: Specification) -> Trigger | None:

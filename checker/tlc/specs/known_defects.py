@@ -7,6 +7,7 @@ avoided, the verdict is "incomplete". The numbers are those of issues in github.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from precede.checker.support.java import LATEST_FIX, Jar
@@ -67,6 +68,10 @@ DEFECTS = (
     ),
     Defect(
         648, "draws a random constant anew at each use", "2022-02-25", triggers.find_random_constant, _is_violation
+    ),
+    Defect(
+        648, "draws a random constant anew at each use, unless TLCEval encloses it", NOT_FIXED,
+        partial(triggers.find_random_constant, can_cache=True), _is_violation, since="2022-02-25",
     ),
     Defect(726, "can exchange the values of a function that it prints", "2022-05-03", triggers.find_printed_function),
     Defect(

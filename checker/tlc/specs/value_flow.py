@@ -267,7 +267,10 @@ class ValueFlow:
         )
 
     def find_edited_sequences(self) -> tuple[list[Node], set[Node]]:
-        """Return the operators of Sequences that may get `[[x \\in S |-> e] EXCEPT ...]`, and those EXCEPTs."""
+        """Return where `[[x \\in S |-> e] EXCEPT ...]` may be used as a sequence, and those EXCEPTs.
+
+        A recursive function stays unevaluated everywhere, so any comparison with a tuple may be such a use.
+        """
         causes, _ = self._find_lazy_edits(self._may_build_sequence)
         if not causes:
             return [], set()
@@ -278,16 +281,20 @@ class ValueFlow:
         starts = [operand for group in operands.values() for operand in group]
         graph = FlowGraph[Entered](starts, self._list_unevaluated, lambda value: value[0] in causes)
         reached = [node for node, group in operands.items() if not graph.reaching.isdisjoint(group)]
-        return reached, {node for node, _ in graph.find_targets(starts)}
+        recursive, _ = self._find_lazy_edits(lambda node: node.builtin == RECURSIVE and self._may_build_sequence(node))
+        reached += [node for node in self.nodes if node in recursive]
+        return reached, recursive | {node for node, _ in graph.find_targets(starts)}
 
     def _list_sequence_operands(self, node: Node) -> list[Node]:
         return node.operands[:1] if self.formulas.origin(node)[1] == "Append" else node.operands
 
     def _may_build_sequence(self, node: Node) -> bool:
-        """Return whether a node is `[x \\in S |-> e]`, unless S evidently has strings or model values."""
+        """Return whether a node is `[x \\in S |-> e]`, unless S is evidently infinite, or has no numbers."""
         if node.builtin not in FUNCTIONS:
             return False
         domain = self.formulas.unfold(node.sets[0])
+        if self.formulas.origin(domain) in (("Naturals", "Nat"), ("Integers", "Int")):
+            return False
         if literal := self._read_literal(domain):
             return not any(map(str.isalpha, literal))
         return domain.builtin != "$SetEnumerate" or domain.find("operands/StringNode") is None
