@@ -12,12 +12,11 @@ from typing import TYPE_CHECKING, Any
 from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.causal_past import id_of
+from precede.checker.core.causal_past import format_message_id, id_of
 from precede.checker.core.departures import readings_suffix
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.property_records import MINIMALITY
-from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.core.trace.values import encode, format_record
 from precede.checker.render.report import describe_bounds, describe_proof_scope, describe_uncompared, format_table
 from precede.checker.support.formats import MINIMAL_HEADER

@@ -19,9 +19,9 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.causal_past import format_message_id
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.render.report import describe_bounds, format_table
 from precede.checker.support.formats.proofs import MINIMAL
 from precede.checker.support.stop_reason import Stopped, StopReason

@@ -16,8 +16,7 @@ from dataclasses import replace
 from itertools import permutations
 from typing import NamedTuple
 
-from precede.checker.core.causal_past import Past
-from precede.checker.core.semantics.event_text import format_message_id
+from precede.checker.core.causal_past import Past, format_message_id
 from precede.models import Fact, Packet
 from precede.proofs.minimality.minimal_cut import Cut, Move, SentMessage
 

@@ -6,9 +6,9 @@ from importlib import import_module
 import pytest
 
 from precede import prove
-from precede.checker.core.code.bytecode import nested_code
 from precede.checker.prover.invariants.comparison.lowering import lower_constants
 from precede.checker.prover.trusted.symexec.errors import Unsupported
+from precede.models.attribute_uses import nested_code
 from tests.cases.prove import large_constants, thresholds
 from tests.common.support import planted_faults
 from tests.common.support.model_proofs import sample_short_runs

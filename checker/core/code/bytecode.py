@@ -13,7 +13,6 @@ from typing import Any
 
 from precede.checker.imports.namespaces import get_home_name, is_class
 from precede.checker.imports.records import RECORDS, find_home
-from precede.models.attribute_uses import nested_code as nested_code
 from precede.models.attribute_uses import reachable_code
 
 CONSTRUCTORS = ("__init__", "__new__", "__post_init__")

@@ -18,8 +18,9 @@ from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any
 
 from precede.models import Model
+from precede.models.attribute_uses import nested_code
 from precede.models.introspection import MAPPINGS, list_instructions, read_global
-from .bytecode import get_code, nested_code
+from .bytecode import get_code
 
 CHECKER_FOLDER = str(PurePath(__file__).parents[2])
 HANDLERS = ("start", "send", "receive", "signal", "internal")

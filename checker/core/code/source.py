@@ -18,8 +18,9 @@ from functools import lru_cache
 from types import CodeType, FunctionType, ModuleType
 from typing import NamedTuple
 
+from precede.models.attribute_uses import nested_code
 from ..loading.labels import instrument, parse_with_marks
-from .bytecode import get_code, nested_code
+from .bytecode import get_code
 from .grammar import find_unknown_syntax
 
 Definition = ast.FunctionDef | ast.Lambda

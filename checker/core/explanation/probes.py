@@ -20,7 +20,8 @@ from types import CodeType, FunctionType
 from typing import NamedTuple, cast
 
 from precede.checker.support.notebook_cells import name_source
-from ..code.bytecode import get_code, nested_code
+from precede.models.attribute_uses import nested_code
+from ..code.bytecode import get_code
 from ..code.grammar import find_unknown_syntax
 from ..code.source import MissingSource, find_first_line, read_source
 

@@ -8,11 +8,11 @@ from contextlib import suppress
 from types import FrameType
 from typing import Any, NamedTuple
 
-from precede.checker.imports.scope import enter_scope
+from precede.checker.imports.scope import enter_scope, user_code_lock
 from precede.models import Model, Step
 from ..code.reach import CHECKER_FOLDER
 from ..loading.named_files import find_scope
-from ..loading.prints import discard_prints, user_code_lock
+from ..loading.prints import discard_prints
 from ..model_calls.hidden_state import isolate_caches
 from ..model_calls.values import copy_value
 

@@ -20,7 +20,7 @@ from typing import Any
 
 from precede.checker.imports.namespaces import is_class
 from precede.checker.imports.records import find_home
-from precede.checker.imports.scope import Scope, enter_scope
+from precede.checker.imports.scope import Scope, enter_scope, user_code_lock
 from precede.checker.support.errors import SpecificationError, UsageError
 from precede.checker.support.shell import format_command
 from precede.models import Model
@@ -36,7 +36,7 @@ from .inherited_steps import InheritedStep
 from .labels import ModuleLabels, instrument
 from .model_options import select_readings, select_settings
 from .named_files import attach_scope, find_scope, require_current_code, run_file
-from .prints import redirect_stdout_to_stderr, user_code_lock
+from .prints import redirect_stdout_to_stderr
 from .suggestions import suggest_model
 from .user_code import execute_module, format_exception, format_names, raise_if_stop
 

@@ -19,6 +19,7 @@ from typing import Any
 from precede import models
 from precede.checker.imports.namespaces import is_class, is_module, read_namespace
 from precede.checker.imports.records import RECORDS, find_home
+from precede.checker.imports.scope import user_code_lock
 from precede.checker.support.files import normalize_line_ends
 from precede.models import Model
 from precede.models.syntax import describe_syntax
@@ -26,7 +27,6 @@ from ..code.reach import is_standard_module
 from ..external import ExternalProgram
 from . import LoadedModel
 from .named_files import find_scope
-from .prints import user_code_lock
 
 MODELS_FOLDER = Path(models.__file__ or "").resolve().parent
 UNDIGESTED = {

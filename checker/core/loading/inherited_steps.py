@@ -14,8 +14,9 @@ from typing import Any, NamedTuple
 
 from precede.checker.imports.records import find_home
 from precede.models import Model
+from precede.models.attribute_uses import nested_code
 from precede.models.validation import METHODS
-from ..code.bytecode import get_code, nested_code
+from ..code.bytecode import get_code
 from ..code.reach import NamedCode, look_up_each
 from ..result import InheritedLabelCount
 from .labels import ModuleLabels, instrument

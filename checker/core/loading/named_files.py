@@ -20,14 +20,22 @@ from precede.checker.imports.namespaces import get_home_name, is_class, read_nam
 from precede.checker.imports.outdated import find_successor, is_superseded, require_current
 from precede.checker.imports.places import belongs_to_user
 from precede.checker.imports.records import RECORDS, read_source
-from precede.checker.imports.scope import OutdatedModule, Scope, compile_source, job_scopes, switch_scope
+from precede.checker.imports.scope import (
+    OutdatedModule,
+    Scope,
+    compile_source,
+    job_scopes,
+    switch_scope,
+    user_code_lock,
+)
 from precede.checker.support.errors import SpecificationError, UsageError
 from precede.checker.support.hooks import before_first_file
 from precede.checker.support.job_caches import around_each_job
-from ..code.bytecode import get_code, nested_code, original_code, restore_code
+from precede.models.attribute_uses import nested_code
+from ..code.bytecode import get_code, original_code, restore_code
 from ..code.reach import NamedCode, is_user_module
 from .labels import ModuleLabels, instrument
-from .prints import redirect_stdout_to_stderr, user_code_lock
+from .prints import redirect_stdout_to_stderr
 from .slow_files import announce_slow_load
 from .user_code import error_line, format_exception, raise_if_stop
 

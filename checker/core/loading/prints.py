@@ -16,7 +16,7 @@ from io import StringIO
 from threading import get_ident
 from typing import Any
 
-from precede.checker.imports.scope import user_code_lock as user_code_lock
+from precede.checker.imports.scope import user_code_lock
 
 DEBUGGER_MODULES = ("pdb", "cmd", "bdb")
 """Their output is never held back, so that `breakpoint()` works in a model."""

@@ -26,7 +26,7 @@ from dataclasses import replace
 from itertools import islice
 from typing import Any, NamedTuple, TypeVar, cast
 
-from precede.checker.imports.scope import Scope
+from precede.checker.imports.scope import Scope, user_code_lock
 from precede.checker.support.answer_limit import CallStopped
 from precede.checker.support.errors import CallDoesNotReturn, ModelError, Stop, UsageError
 from precede.checker.support.job_caches import Jobs
@@ -39,7 +39,7 @@ from ..incarnations import tag_message
 from ..loading import LoadedModel
 from ..loading.inherited_steps import StepTracer
 from ..loading.model_frames import calls_model, list_user_frames
-from ..loading.prints import hold_back_prints, user_code_lock
+from ..loading.prints import hold_back_prints
 from ..loading.user_code import format_exception, raise_if_stop
 from ..model_hooks import find_hooks
 from ..protocols import MAX_CUT_PACKETS, AtomicDelivery, OptionalStep, atomic, is_crash_notice

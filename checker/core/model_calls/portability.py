@@ -23,8 +23,9 @@ from types import BuiltinFunctionType, CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
 from precede.models import Model
+from precede.models.attribute_uses import nested_code
 from precede.models.introspection import list_instructions
-from ..code.bytecode import get_code, nested_code
+from ..code.bytecode import get_code
 from ..code.reach import get_package, is_library_module, is_user_module
 from ..identity import ATOMIC_TYPES, shape_of
 from .code_analysis.reachable import PURE_MODULES, module_name

@@ -11,11 +11,11 @@ from collections.abc import Hashable, Iterable
 from contextlib import suppress
 from typing import Any
 
+from precede.checker.imports.scope import user_code_lock
 from precede.checker.support.errors import ImpureModel, ModelError
 from precede.checker.support.notebook_cells import name_source
 from precede.models import Packet
 from ..identity import freeze, is_identical
-from ..loading.prints import user_code_lock
 from ..loading.user_code import format_names
 from .contract import ContractChecker
 from .hidden_state import Call, HiddenStateDetector

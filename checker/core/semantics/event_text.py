@@ -7,8 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from precede.models import Message
-from ..causal_past import MessageId, id_of
-from ..causal_past import format_message_id as format_message_id
+from ..causal_past import MessageId, format_message_id, id_of
 from ..result import Event, FaultEvent, InternalEvent, ReceiveEvent, SendEvent
 
 

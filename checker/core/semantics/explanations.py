@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from precede.models import Message, Packet, Signal
-from ..causal_past import Past, id_of
+from ..causal_past import Past, format_message_id, id_of
 from ..external import ProgramState, excerpt
 from ..model_calls.values import named_fields, stable_repr
 from ..properties import NO_FAILURE_PROPERTY, UserProperty, decode_program_value, is_global, property_name
@@ -21,7 +21,6 @@ from ..property_records.meanings import describe_copies, find_disagreement
 from ..property_records.record import Finding
 from ..result import Counterexample, Schedule
 from . import Run, StepTaken
-from .event_text import format_message_id
 from .monitor import Monitor
 from .violations import LoopMonitor, find_violation, is_violated_in_state
 

@@ -17,13 +17,13 @@ from typing import Self, TypeVar
 from precede.checker.support.errors import ConfigurationError, ImpureModel, ModelTooLarge, PrecedeError
 from precede.models import Joint, Message, Packet, Signal, State, Step
 from ..bounds import Bounds
-from ..causal_past import MessageId, Past
+from ..causal_past import MessageId, Past, format_message_id
 from ..external import ProgramState
 from ..model_calls import ModelCalls
 from ..protocols import OptionalStep, is_crash_notice
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from ..scenario import Scenario, required_arrivals
-from .event_text import format_message_id, format_message_or_signal
+from .event_text import format_message_or_signal
 from .local_steps import Copy, Effect, LocalState, Transit, after_receive, after_send
 
 Outcome = TypeVar("Outcome")

@@ -14,12 +14,12 @@ from precede.checker.support.hooks import html_renderers
 from precede.models import Message
 from precede.models.catalog import CATALOG
 from ..bounds import Bounds, ReplicaBounds
-from ..causal_past import MessageId
+from ..causal_past import MessageId, format_message_id
 from ..external import NO_FAILURE, Recording
 from ..property_records import find_culprit
 from ..property_records.record import Culprit
 from ..result import Event, FaultEvent, JointEvent, Schedule
-from ..semantics.event_text import NO_NAMES, DisplayNames, describe, event_kind, format_message_id
+from ..semantics.event_text import NO_NAMES, DisplayNames, describe, event_kind
 from .explanation_data import Condition, Listing, LostDependency, Reason
 from .failure import Failure
 from .replica_errors import is_comparison, is_panic

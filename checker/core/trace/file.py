@@ -17,10 +17,10 @@ from precede.checker.support.files import read_bytes
 from precede.checker.support.formats.tlc import TLA_TRACE
 from precede.checker.support.formats.traces import TRACE
 from precede.checker.support.outputs import write_output
-from ..causal_past import MessageId
+from ..causal_past import MessageId, format_message_id
 from ..external import Recording
 from ..result import Event, FaultEvent, ReceiveEvent
-from ..semantics.event_text import DisplayNames, event_kind, format_message_id
+from ..semantics.event_text import DisplayNames, event_kind
 from .data import Trace, TracePacket, TraceStep, Violation
 from .explanation_data import Moment, Reason
 from .fields import TraceFormatError

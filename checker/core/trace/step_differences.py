@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from operator import attrgetter
 
-from ..semantics.event_text import format_message_id
+from ..causal_past import format_message_id
 from .data import Delivery, TracePacket, TraceStep
 from .text import describe_packet, format_waiting
 from .value_changes import diff_values

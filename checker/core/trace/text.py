@@ -13,8 +13,9 @@ from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import counted
 from precede.models.catalog import CATALOG
 from ..bounds import ReplicaBounds, describe_send_atomicity
+from ..causal_past import format_message_id
 from ..departures import credit_title, qualify_title, readings_suffix
-from ..semantics.event_text import NO_NAMES, DisplayNames, describe, format_message_id
+from ..semantics.event_text import NO_NAMES, DisplayNames, describe
 from .data import Trace, TracePacket, TraceStep, Waiting
 from .lifetimes import in_transit_at_end
 from .signals import name_packet

@@ -8,8 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from ..bounds import MAX_PROCESSES
-from ..causal_past import MessageId
-from ..semantics.event_text import format_message_id
+from ..causal_past import MessageId, format_message_id
 from .data import MAX_STEPS
 from .fields import MAX_COPIES, JsonFields, TraceFormatError
 

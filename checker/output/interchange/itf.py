@@ -11,8 +11,9 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from precede.checker.core.causal_past import format_message_id
 from precede.checker.core.result import FaultEvent, ReceiveEvent
-from precede.checker.core.semantics.event_text import format_message_id, format_message_or_signal
+from precede.checker.core.semantics.event_text import format_message_or_signal
 from precede.checker.core.trace.data import Delivery, Trace, TracePacket, TraceStep
 from precede.checker.core.trace.file import trace_to_json
 from precede.checker.core.trace.values import Value

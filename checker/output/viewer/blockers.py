@@ -19,12 +19,11 @@ from typing import Any, NamedTuple
 
 from precede.checker.core.identity import count_changeable, shape_of
 from precede.checker.core.loading.named_files import find_scope
-from precede.checker.core.loading.prints import user_code_lock
 from precede.checker.core.model_calls.hidden_state import isolate_caches
 from precede.checker.core.model_calls.values import copy_value, named_fields
 from precede.checker.core.protocols import is_crash_notice
 from precede.checker.core.trace.values import encode, is_struct_dict
-from precede.checker.imports.scope import enter_scope
+from precede.checker.imports.scope import enter_scope, user_code_lock
 from precede.checker.support.job_caches import per_job
 from precede.models import Model, Packet, Signal, State, Step
 

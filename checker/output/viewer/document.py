@@ -25,13 +25,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple, TypedDict
 
+from precede.checker.core.causal_past import format_message_id
 from precede.checker.core.departures import is_literal
 from precede.checker.core.explanation.reason_text import add_listing, explain_messages, explanation_lines
 from precede.checker.core.properties import default_properties
 from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY, find_culprit
 from precede.checker.core.property_records.record import Culprit
 from precede.checker.core.result import ReceiveEvent
-from precede.checker.core.semantics.event_text import format_message_id, format_message_or_signal
+from precede.checker.core.semantics.event_text import format_message_or_signal
 from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES
 from precede.checker.core.trace.data import BEYOND_SOURCE, Example, Trace
 from precede.checker.core.trace.lifetimes import find_drops

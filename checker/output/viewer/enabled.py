@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from precede.checker.core.causal_past import format_message_id
 from precede.checker.core.result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
-from precede.checker.core.semantics.event_text import describe, format_message_id, format_message_or_signal
+from precede.checker.core.semantics.event_text import describe, format_message_or_signal
 from precede.checker.core.trace.data import Trace
 from precede.checker.support.progress import join_with_and
 from precede.models import Message

@@ -11,11 +11,10 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from precede.checker.core.causal_past import MessageId
+from precede.checker.core.causal_past import MessageId, format_message_id
 from precede.checker.core.identity import freeze_snapshot
 from precede.checker.core.result import Counterexample
 from precede.checker.core.semantics import Run, StepTaken, Transit
-from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.core.semantics.local_steps import LocalState
 from precede.checker.core.trace.data import TracePacket, TraceStep, Violation
 from precede.checker.core.trace.recorder import record_step

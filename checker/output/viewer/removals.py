@@ -12,11 +12,10 @@ from collections.abc import Callable, Iterator, Sequence
 from os.path import basename
 from typing import Any
 
-from precede.checker.core.causal_past import MessageId
+from precede.checker.core.causal_past import MessageId, format_message_id
 from precede.checker.core.explanation.variable_watch import STATE, Change, VariableWatch
 from precede.checker.core.protocols import is_crash_notice
 from precede.checker.core.result import InternalEvent, ReceiveEvent, SendEvent
-from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import Value, encode, is_set, printable
 from precede.models import Fact, Packet

@@ -10,8 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from precede.checker.core.causal_past import MessageId, Past, Sent
-from precede.checker.core.semantics.event_text import format_message_id
+from precede.checker.core.causal_past import MessageId, Past, Sent, format_message_id
 from precede.checker.core.semantics.local_steps import is_deliverable
 from precede.checker.core.trace.data import Trace
 from precede.models import Fact

@@ -11,8 +11,9 @@ import dis
 from collections.abc import Iterable
 from types import CodeType, FunctionType
 
-from precede.checker.core.code.bytecode import get_code, nested_code
+from precede.checker.core.code.bytecode import get_code
 from precede.checker.core.code.reach import NamedCode, get_package, is_installed_file
+from precede.models.attribute_uses import nested_code
 
 MAX_EXPONENT = 16
 """No run has more than 2**16 messages, so larger powers of two are of no use."""

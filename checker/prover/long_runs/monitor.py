@@ -15,7 +15,7 @@ from functools import reduce
 from operator import or_
 from typing import Any
 
-from precede.checker.core.causal_past import LocalEvent, MessageId, Past, Sent, required_on_copy
+from precede.checker.core.causal_past import LocalEvent, MessageId, Past, Sent, format_message_id, required_on_copy
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import (
     AGREEMENT,
@@ -29,7 +29,6 @@ from precede.checker.core.property_records import (
 )
 from precede.checker.core.property_records.meanings import QUIESCENT
 from precede.checker.core.protocols import AtomicDelivery
-from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Signal, Step
 from .coverage import trace_with

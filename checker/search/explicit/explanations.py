@@ -7,12 +7,11 @@ replay (`core.semantics.explanations`).
 
 from __future__ import annotations
 
-from precede.checker.core.causal_past import MessageId, Past, Sent, required_on_copy
+from precede.checker.core.causal_past import MessageId, Past, Sent, format_message_id, required_on_copy
 from precede.checker.core.incarnations import can_refer_to
 from precede.checker.core.property_records.meanings import QUIESCENT
 from precede.checker.core.protocols import OptionalStep
 from precede.checker.core.result import Counterexample, Event, FaultEvent, JointEvent, Schedule
-from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.core.semantics.system import refuses
 from precede.models import Packet
 from .checks import local_checks

@@ -9,8 +9,8 @@ from __future__ import annotations
 from contextlib import suppress
 from pathlib import Path
 
-from precede.checker.core.loading.prints import user_code_lock
 from precede.checker.core.model_calls.code_analysis.single_calls import remove_patch
+from precede.checker.imports.scope import user_code_lock
 from precede.checker.support.notebook_cells import name_source
 from precede.models import Message, Model, Packet, Step
 from .calls import Interpreter

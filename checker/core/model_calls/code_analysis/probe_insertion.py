@@ -23,7 +23,7 @@ from itertools import count
 from types import CodeType, FunctionType
 from typing import Any, NamedTuple
 
-from ...code.bytecode import nested_code
+from precede.models.attribute_uses import nested_code
 from ...code.source import compile_quietly
 from . import order_probes as probes
 from .effects import (

@@ -25,7 +25,7 @@ from types import (
 from typing import Any
 
 from precede.models import Model
-from ...code.bytecode import nested_code
+from precede.models.attribute_uses import nested_code
 from ...code.classes import is_bookkeeping, slots_of
 from ...code.provenance import is_dataclass_method, is_written_in_c
 from ...code.reach import (

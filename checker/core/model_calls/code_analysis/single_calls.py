@@ -18,11 +18,13 @@ from itertools import islice
 from types import CodeType, FunctionType
 from typing import Any
 
+from precede.checker.imports.scope import user_code_lock
 from precede.checker.support.job_caches import around_each_job
 from precede.models import Message, Model, Step
-from ...code.bytecode import nested_code, original_code, restore_code
+from precede.models.attribute_uses import nested_code
+from ...code.bytecode import original_code, restore_code
 from ...identity import clear_form_cache, count_changeable, freeze, remember_form, shape_of
-from ...loading.prints import hold_back_prints, user_code_lock
+from ...loading.prints import hold_back_prints
 from ...shapes import Shape, held_code
 from ..hidden_state import cache_table
 from ..set_order import MAX_CACHED

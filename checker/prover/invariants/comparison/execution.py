@@ -15,10 +15,10 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
-from precede.checker.core.loading.prints import user_code_lock
 from precede.checker.core.loading.user_code import raise_if_stop
 from precede.checker.core.model_calls.code_analysis.single_calls import remove_patch
 from precede.checker.core.model_calls.snapshots import PureModel, copy_each
+from precede.checker.imports.scope import user_code_lock
 from precede.models import Message, Model, Packet, Step
 from ...long_runs.model_code import ModelCode
 from ...trusted.symexec.encoding.concrete import field_values, to_immutable
