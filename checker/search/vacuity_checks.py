@@ -78,9 +78,8 @@ def add_sending_report(problem: Problem, result: Result, on_progress: OnProgress
     allows_all_sends = problem.scenario is None or any(p.verdict == Verdict.HOLDS for p in result.properties)
     if allows_all_sends and not result.refuses_sends:
         return replace(result, sending=SendingReport(allowed, reached=allowed, blocked=False))
-    has_sends = result.judged is None or result.judged.sends > 0  # otherwise the result already says what is wrong
     is_open = result.verdict != Verdict.VIOLATED and SEND_PROGRESS.name not in problem.properties
-    counts = problem.checks_senders and is_open and has_sends
+    counts = problem.checks_senders and is_open
     max_states = MAX_STATES_AFTER_WALKS if has_walked else _state_budget(result, counts)
     watch = _new_monitor(problem, result, max_states, on_progress)
     with calls.program or nullcontext(), calls.marks_apart(), watch:

@@ -205,12 +205,16 @@ def test_auto_stops_at_the_first_violation():
 
 @dataclass(frozen=True)
 class SendsOnce(RST):
+    waives = ("SendProgress",)
+
     def send(self, state, message):
         return super().send(state, message) if message.number == 1 else None
 
 
 @dataclass(frozen=True)
 class NeverSends(RST):
+    waives = ("SendProgress",)
+
     def send(self, state, message):
         return None
 

@@ -8,6 +8,7 @@ import pytest
 import precede
 from precede.checker.cli import run
 from precede.models import Signal
+from precede.models.null import Null
 
 CASES = Path(__file__).parents[1] / "cases" / "verdict"
 
@@ -159,3 +160,13 @@ def test_agreement_under_crashes_is_checked_with_partial_sends():
     arguments = ["check", "reliable.py", "--sends", "1", "--processes", "3", "--crash", "1", "--set", "bug=1"]
     assert run(arguments) == 12
     assert run([*arguments, "--no-partial-sends"]) == 0
+
+
+def test_a_model_that_refuses_every_send_fails_within_the_bound():
+    class Silent(Null):
+        def send(self, state, message):
+            return None
+
+    result = precede.check(Silent, sends=2)
+    assert (result.exit_code, result.properties["SendProgress"].trace_length) == (12, 0)
+    assert "beyond the bound" not in result

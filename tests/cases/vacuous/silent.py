@@ -4,6 +4,8 @@ from precede.models import Model, Step
 
 
 class Silent(Model):
+    waives = ("SendProgress",)
+
     def start(self, me, processes):
         return 0
 
