@@ -103,6 +103,7 @@ def test_ctrl_c_during_the_proof_keeps_an_early_violation(monkeypatch):
     assert run(["prove", f"{SLIPS}:SkipsTenth"]) == 11
 
 
+@pytest.mark.samples
 @pytest.mark.usefixtures("without_proof")
 def test_what_check_finds_beyond_its_bound_is_found_too(monkeypatch):
     monkeypatch.setattr(prover._ProofAttempt, "_try_strategies", lambda *_: None)

@@ -254,10 +254,10 @@ def test_a_drawing_or_itf_file_of_another_run_is_replaced_on_any_machine(name, t
 
 def test_a_course_is_written_again_until_an_exercise_is_edited():
     for version in ("first", "second"):
-        write_site(Path("course"), [("a.py", version), ("b.py", version)])
+        write_site(Path("course"), dict.fromkeys(["a.py", "b.py"], version).items)
     Path("course/b.py").write_text("my answer")
     with pytest.raises(UsageError, match=r"b\.py, which is not known as an unedited"):
-        write_site(Path("course"), [("a.py", "third"), ("b.py", "third")])
+        write_site(Path("course"), dict.fromkeys(["a.py", "b.py"], "third").items)
     assert [Path("course", name).read_text() for name in ("a.py", "b.py")] == ["second", "my answer"]
 
 

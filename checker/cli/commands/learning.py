@@ -56,7 +56,7 @@ def teach(output: Path, open_browser: bool, playground: str | None) -> None:
     """
     from precede.checker.output.course.pages import render_course
 
-    pages = write_site(output, render_course(playground))
+    pages = write_site(output, lambda: render_course(playground))
     address = (output / "index.html").resolve().as_uri()
     lessons = sum(name.startswith("lesson-") for name in pages)
     click.echo(f"{lessons} lessons, written to {output}. Open this address in a browser:\n{address}")

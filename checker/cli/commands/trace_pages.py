@@ -6,7 +6,7 @@ so that the command line starts quickly.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -140,21 +140,21 @@ def examples(output: Path, opens: bool) -> None:
     """
     from precede.checker.output.viewer.example_pages import render_examples
 
-    write_site(output, render_examples())
+    write_site(output, render_examples)
     click.echo(f"pages and scenarios written to {output}; start at {output / 'index.html'}")
     if opens:
         click.echo(open_page(output / "index.html"))
 
 
-def write_site(folder: Path, files: Iterable[tuple[str, str]]) -> list[str]:
-    """Write pages and sources, given by name and text, into the folder of -o, and return the names.
+def write_site(folder: Path, render: Callable[[], Iterable[tuple[str, str]]]) -> list[str]:
+    """Write the pages and sources that `render` yields by name and text into the folder of -o, and return the names.
 
     Raises UsageError as soon as a name is that of a user's file, and then writes nothing.
     """
     require_folder(folder, "-o", {"index.html": kinds.PAGE})
     outputs = []
     with ProgressLine() as progress:
-        for name, text in files:
+        for name, text in render():
             kind = kinds.PAGE if name.endswith(".html") else kinds.SOURCE
             outputs.append(Output("-o", folder / name, kind, text.encode()))
             require_outputs(outputs[-1:])

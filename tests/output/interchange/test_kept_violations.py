@@ -74,8 +74,8 @@ def test_the_end_of_a_run_is_no_deadlock(tmp_path):
 
 def test_a_module_of_the_user_is_not_overwritten(tmp_path, capsys):
     (tmp_path / "RST.tla").write_text("mine")
-    assert run(["trace", "export", str(REFUTATIONS / "C-B-1-RST-1b.json"), "-o", str(tmp_path / "order.tla")]) == 0
-    assert (tmp_path / "RST.tla").read_text() == "mine" and "RST.tla differs" in capsys.readouterr().err
+    assert run(["trace", "export", str(REFUTATIONS / "C-B-1-RST-1b.json"), "-o", str(tmp_path / "order.tla")]) == 2
+    assert [file.read_text() for file in tmp_path.iterdir()] == ["mine"] and "RST.tla" in capsys.readouterr().err
 
 
 def test_an_itf_export_keeps_its_released_field_names(tmp_path):
