@@ -102,9 +102,11 @@ class TestWithTlc:
         assert ["n: 1 -> 2" in str(replace(result, verbose=flag)) for flag in (False, True)] == [False, True]
         assert max(longest) < 20_000, "the bundled TLC reads a line in quadratic time"
 
-    def test_a_function_on_a_set_of_functions_cites_no_defect(self):
+    def test_a_function_on_a_set_of_functions_keeps_its_keys(self):
+        """The bundled TLC by itself gives `old` only one key."""
         result = check("Lazy", invariant="Short")
-        assert (result.exit_code, result.caveats) == (12, ())
+        assert result.exit_code == 12 and result.trace.as_json()["initial"]["old"].count(":> 0") == 3
+        assert "PrecedeTLC" not in str(replace(result, verbose=True))
 
     def test_a_log_that_differs_has_the_computed_and_the_logged_value_first(self):
         reason = check("Meter", property="Matched", deadlock=False).trace.brief

@@ -130,7 +130,8 @@ def list_parser_warnings(lines: Sequence[str], workspace: Workspace) -> list[str
     """Return the warnings in the output of SANY about the user's modules, each after its place."""
     sections = re.split(r"\*\*\* Warnings: \d+", "\n".join(lines))[1:]
     found = (message for section in sections for message in _list_parser_messages(section, workspace))
-    return list(dict.fromkeys(f"{place}: {text}" for place, text in found))
+    # A rewriting inside another declares the same name of ours again.
+    return list(dict.fromkeys(f"{place}: {text}" for place, text in found if not re.search(r"symbol '?Precede", text)))
 
 
 def _list_parser_messages(section: str, workspace: Workspace) -> list[tuple[str, str]]:
