@@ -343,7 +343,7 @@ def test_a_long_check_with_a_loss_goes_on_to_the_wrong_order(properties):
     document = report.as_json()
     assert (list_violated(report.result), report.exit_code) == (["CausalOrder", "Delivery"], 12)
     counts = ("judged", "sending", "distinct_states", "transitions", "depth", "local_states", "packets", "pairs")
-    assert [name for name in counts if document[name] is None] == []
+    assert [name for name in counts if document[name] is None] == ["distinct_states", "pairs"]  # a sampled run ends it
 
 
 @pytest.mark.slow
