@@ -183,7 +183,7 @@ def _list_other_settings(model: Model) -> list[str]:
 class Identity:
     """The identity of a group that runs `model`. `name` is None for a group without one. Raises SetupError.
 
-    A node writes only one name of its algorithm. A peer of release 0.15 accepts that, but may itself write an *alias*:
+    A node writes only one name of its algorithm. A peer of release 0.15 accepts that, but may itself write an alias:
     it leaves dicts unsorted, and keeps the name with which its group has begun under a still earlier release.
     """
 

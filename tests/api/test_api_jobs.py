@@ -213,4 +213,4 @@ def test_check_does_not_load_the_other_jobs():
     code = "import sys; from precede.checker.cli import run; run(['check', '--help']); print(*sys.modules)"
     modules = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True).stdout.split()
     loaded = {name.removeprefix("precede.checker.api.") for name in modules if name.startswith("precede.checker.api.")}
-    assert loaded == {"model_check", "check_modes", "check_options", "jobs", "results"}
+    assert loaded == {"model_check", "check_modes", "check_options", "job_outputs", "jobs", "results"}

@@ -97,9 +97,10 @@ def test_what_user_code_prints_is_never_part_of_the_json(capsys, mine):
     assert {"loaded", "sent", "judged"} <= set(err.split())
 
 
-def test_a_model_that_never_sends_is_incomplete(capsys, mine):
-    assert run(["check", f"{mine}:Forgetful", "--sends", "1"]) == 3
-    assert "incomplete: nothing was checked: no message was ever sent" in capsys.readouterr().out
+def test_a_model_that_never_sends_violates_send_progress(capsys, mine):
+    assert run(["check", f"{mine}:Forgetful", "--sends", "1"]) == 12
+    text = " ".join(capsys.readouterr().out.split())
+    assert text.startswith("violated: SendProgress") and "no message was ever sent" in text
 
 
 def test_more_sends_than_the_engine_can_number_are_refused(capsys):
