@@ -35,7 +35,8 @@ def test_other_senders_prolong_starvation_in_cykas():
 
 
 def test_a_refused_send_is_noticed_although_delivery_holds():
-    assert check("cykas", processes=2, sends=3, reading="CY-3a").holds
+    properties = check("cykas", processes=2, sends=3, reading="CY-3a").properties
+    assert (properties["Delivery"].verdict, properties["SendProgress"].verdict) == ("holds", "violated")
     found = check("cykas", processes=2, reading="CY-3a", silence=1)
     assert (found.rounds, found.exit_code) == ([None, None], 11)
 

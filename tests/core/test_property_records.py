@@ -115,8 +115,8 @@ def test_a_new_property_is_checked_explained_and_drawn(name, steps, explanation,
 def test_a_new_property_holds_only_if_something_could_have_violated_it(tmp_path):
     atomic = "check mine.py:Atomic --processes 2 --dests broadcast --self network"
     commands = {
-        f"{atomic} --sends 2": {"PrefixOrder": "holds", "SameSets": "holds"},
-        f"{atomic} --sends 1": {"PrefixOrder": "incomplete", "SameSets": "holds"},
+        f"{atomic} --sends 2": {"PrefixOrder": "holds", "SameSets": "holds", "Integrity": "holds"},
+        f"{atomic} --sends 1": {"PrefixOrder": "incomplete", "SameSets": "holds", "Integrity": "holds"},
         # It delivers, but is never quiescent afterwards.
         "check mine.py:Restless --property SameSets --sends 1": {"SameSets": "incomplete"},
     }
