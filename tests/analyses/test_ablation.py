@@ -284,6 +284,7 @@ from precede.models import Model, Packet, Step
 @dataclass(frozen=True)
 class Mine(Model):
     claims = ("Delivery",)
+    waives = ("SendProgress",)
     def start(self, me, processes):
         return (me, 0)
     def send(self, state, message):
