@@ -2,6 +2,8 @@
 
 import ast
 import re
+import subprocess
+import sys
 import tomllib
 from functools import cache
 from pathlib import Path
@@ -70,6 +72,22 @@ def test_the_checker_reaches_the_proofs_in_few_places():
     users = {name for name, other in import_edges() if name.startswith(CHECKER) and other.startswith("precede.proofs")}
     allowed = ("prover.", "papers.proof_tasks", "papers.dependencies", "entrance")  # the last passes in callbacks
     assert [name for name in users if not name.removeprefix(CHECKER).startswith(allowed)] == []
+
+
+NOT_FOR_A_CHECK_THAT_HOLDS = (
+    "core.trace", "core.explanation", "search.directed.shrinking", "search.explicit.reduction.reduced_search",
+    "search.explicit.searches.hash_compaction", "search.explicit.symmetry.process_symmetry", "precede.models.wrapped",
+    "analyses", "audit", "output", "papers", "programs", "prover", "replicas", "runtime", "simulation", "spark", "tlc",
+)  # fmt: skip
+
+
+@pytest.mark.external
+def test_a_small_check_imports_neither_other_jobs_nor_what_only_a_violation_or_a_large_search_needs():
+    code = "import sys, precede.checker.cli as c; assert c.run(['check', 'bss']) == 0; print(*sys.modules)"
+    words = subprocess.check_output([sys.executable, "-c", code], text=True).split()
+    loaded = {word.removeprefix(CHECKER) for word in words if word.startswith("precede.")}
+    assert set(NOT_FOR_A_CHECK_THAT_HOLDS) <= {name.removeprefix(CHECKER) for name in MODULES}
+    assert "search.beyond" in loaded and loaded.isdisjoint(NOT_FOR_A_CHECK_THAT_HOLDS)
 
 
 LOADER = {name for name in MODULES if name.startswith(f"{CHECKER}support.native.")}

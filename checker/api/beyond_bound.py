@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import asdict, dataclass, replace
 from functools import cached_property
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
@@ -16,7 +16,6 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.property_records import RECORDS
 from precede.checker.core.result import Counterexample, PropertyResult, RestrictionKind, Result
-from precede.checker.core.trace import Trace
 from precede.checker.render.report import STYLES, fit_lines
 from precede.checker.search.beyond import PROCESSES, Samples, sample_beyond
 from precede.checker.search.failures import FailingRun
@@ -27,6 +26,9 @@ from precede.checker.support.progress import ProgressLine, counted, text_callbac
 from precede.checker.support.shell import format_command
 from precede.checker.support.verdicts import Verdict
 from .check_options import CheckOptions
+
+if TYPE_CHECKING:
+    from precede.checker.core.trace import Trace
 
 
 def take_samples(options: CheckOptions, problem: Problem, seconds: float, progress: ProgressLine | None) -> Samples:

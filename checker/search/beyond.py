@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from math import inf
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from precede.checker.core.bounds import MAX_SENDS, Bounds
 from precede.checker.core.external import ProgramError
@@ -22,7 +22,6 @@ from precede.checker.core.properties import depends_on_quiescence, property_name
 from precede.checker.core.property_records import IMPLIED_SEND_PROGRESS, MINIMALITY, SEND_PROGRESS
 from precede.checker.core.result import Event, SendEvent
 from precede.checker.core.semantics import Run
-from precede.checker.core.trace.data import BEYOND_SOURCE, Trace
 from precede.checker.support.errors import (
     ConfigurationError,
     ImpureModel,
@@ -34,14 +33,14 @@ from precede.checker.support.errors import (
 )
 from precede.checker.support.stop_reason import Stopped
 from .directed.call_cache import CachedCalls
-from .directed.failure_shrinking import shrink_failure
-from .directed.reductions import LONG_RUN_REDUCTIONS
 from .directed.rounds import RoundPlan, RoundSearch
-from .directed.shrinking import Shrinker, measure_run
 from .directed.walks import MAX_STEPS
 from .directed.work import MeteredCalls
 from .explicit.searches.search import record_early_stop
 from .failures import FailingRun
+
+if TYPE_CHECKING:
+    from precede.checker.core.trace import Trace
 
 
 class Size(NamedTuple):
@@ -239,6 +238,9 @@ class _Sampler:
 
     def _record_error(self, error: ModelError | PropertyError | ProgramError) -> None:
         """Record an error with the shrunk run to it, if it has one."""
+        from precede.checker.core.trace.data import BEYOND_SOURCE
+        from .directed.failure_shrinking import shrink_failure
+
         self.samples.error = error
         if isinstance(error, ProgramError) or not isinstance(error.report, FailingRun):
             return
@@ -250,14 +252,17 @@ class _Sampler:
 
     def _record_violation(self, search: RoundSearch) -> None:
         """Shrink and record the violation of a search, if it has one."""
-        from .directed.minimization import record_found_run
-
         found, program, own = search.statistics.found, self._problem.calls.program, self._problem.bounds
         items = [item for item in self._problem.properties if property_name(item) in found]
         if program and program.list_timing_doubts():  # it might still act in a run that seems to be stuck
             items = [item for item in items if not depends_on_quiescence(item)]
         if not items:
             return
+        from precede.checker.core.trace.data import BEYOND_SOURCE
+        from .directed.minimization import record_found_run
+        from .directed.reductions import LONG_RUN_REDUCTIONS
+        from .directed.shrinking import Shrinker, measure_run
+
         item, calls = items[0], self._fix_processes(search.bounds)
         shrinker = Shrinker(
             self._loaded, item, self._watch.is_interrupted, self._on_text, calls, LONG_RUN_REDUCTIONS,

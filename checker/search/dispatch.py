@@ -39,7 +39,6 @@ from precede.checker.support.verdicts import Verdict
 from .explicit.explore import explore
 from .explicit.steps.abstraction_levels import FULL
 from .explicit.steps.step_errors import ForwardingNeeded, retry_with_forwarding
-from .explicit.symmetry.process_symmetry import AsymmetricRun, require_symmetric_problem
 from .histories.applicability import (
     explain_hand_over,
     explain_unsupported,
@@ -174,6 +173,8 @@ def _choose_engine_and_search(problem: Problem, on_progress: OnProgress, series:
     if search.engine == "histories" and search.keep != "rows":
         raise UsageError(f"--engine histories keeps no global states, and so no {search.keep}; use --engine states")
     if search.symmetry:
+        from .explicit.symmetry.process_symmetry import require_symmetric_problem
+
         require_symmetric_problem(problem.calls, problem.bounds, problem.properties, problem.scenario)
     engines = _EngineRunner(problem.limits or Limits(), on_progress, series)
     if search.engine == "histories" and (reason := explain_hand_over(problem.calls, problem.bounds)):
@@ -208,6 +209,8 @@ class _EngineRunner:
 
     def run_states(self, problem: Problem, max_states: int | None = None) -> Result:
         """Run the state engine, on about `max_states` global states at most if that is given."""
+        from .explicit.symmetry.process_symmetry import AsymmetricRun
+
         search = problem.search
         keep = "orbits" if search.symmetry else search.keep
         if (search.order, keep) == ("random", "rows"):

@@ -18,7 +18,6 @@ from precede.checker.core.property_records import MINIMALITY
 from precede.checker.core.result import PropertyResult, Result
 from precede.checker.support.stop_reason import StopReason
 from precede.checker.support.verdicts import Verdict
-from .explicit.reduction.reduced_search import NOTHING_REDUCED, allows_reduction
 
 RunStates = Callable[[Problem, int | None], Result]
 """Runs the state engine on a problem, on about so many global states at most."""
@@ -32,6 +31,8 @@ SHORTENING_STATES = 5_000_000
 
 def may_reduce(problem: Problem) -> bool:
     """Return whether the choice of the engine is free, and the reduction applies."""
+    from .explicit.reduction.reduced_search import allows_reduction
+
     if problem.search != AUTO_SEARCH or problem.scenario is not None or (problem.limits or Limits()).states is not None:
         return False
     return allows_reduction(problem.calls, problem.bounds, problem.properties)
@@ -43,6 +44,8 @@ def search_states(problem: Problem, run: RunStates, first: Result | None = None,
     `first` is the result of a full search that has reached its limit on states, if there was one. If the problem is
     known to be large, the full search ends at the first step that the reduction could save.
     """
+    from .explicit.reduction.reduced_search import NOTHING_REDUCED
+
     if first is None:
         if not may_reduce(problem):
             return run(problem, None)

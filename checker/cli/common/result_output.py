@@ -12,7 +12,6 @@ import click
 from precede.checker.api.results import save_other_traces, save_trace
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.report_limit import limit_report
-from precede.checker.core.trace import Trace
 from precede.checker.support.errors import (
     STUCK,
     UNFAIR_CYCLE,
@@ -112,6 +111,8 @@ def _offer_page(result: JobResult, trace_target: str | None, out: Console) -> No
         notice = open_example(result) if result.trace is None else open_run(result.trace)
         out.print(f"\n{notice}")
     elif (lines := page_command(trace_target)) and _has_run(result, trace_target):
+        from precede.checker.core.trace import Trace
+
         if isinstance(result.trace, Trace):
             lines += listing_command(result.trace, trace_target)
         gap = "\n" if trace_target is None else ""  # `_write_traces` has begun the paragraph otherwise

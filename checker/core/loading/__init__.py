@@ -28,7 +28,6 @@ from precede.models.catalog import CATALOG
 from precede.models.introspection import LAZY_IMPORT, read_signature
 from precede.models.references import split_file_reference
 from precede.models.validation import find_hidden_values, find_mistake
-from precede.models.wrapped import WRAPPERS, wrapped
 from ..check_defaults import CheckDefault
 from ..external import PROGRAM_MODEL_NAME, ExternalProgram
 from ..property_records import SYNONYMS
@@ -103,12 +102,13 @@ def load_model(
     if not isinstance(spec, str):
         return _load_object(spec, readings, settings)
     base, _, wrapper = spec.partition("@")
-    built_in = base in CATALOG and (not wrapper or wrapper in WRAPPERS)
+    in_file = split_file_reference(spec)
+    built_in = base in CATALOG and not in_file
     if built_in:
         path, scope = "", None
         module, labels = _instrument_module(sys.modules[CATALOG[base].__module__])
         cls: type[Model] = getattr(module, CATALOG[base].__name__)
-    elif in_file := split_file_reference(spec):
+    elif in_file:
         path, class_name = in_file
         file = run_file(Path(path), companions)
         class_name = class_name or _find_only_model(file.module, path)
@@ -116,8 +116,6 @@ def load_model(
         with scope:
             cls = _find_model_class(file.module, path, class_name)
         spec = f"{path}:{class_name}"
-    elif base in CATALOG:
-        raise UsageError(f"no wrapper is called {wrapper!r}: after {base}@ may follow {', '.join(WRAPPERS)}")
     elif spec.endswith(".tla"):
         command = format_command("precede", "tlc", spec)
         raise UsageError(f"{spec} is a TLA+ specification, not a model: `{command}` checks it")
@@ -136,6 +134,10 @@ def load_model(
 
 
 def _wrap_model(model: Model, name: str, wrapper: str) -> Model:
+    from precede.models.wrapped import WRAPPERS, wrapped
+
+    if wrapper not in WRAPPERS:
+        raise UsageError(f"no wrapper is called {wrapper!r}: after {name}@ may follow {', '.join(WRAPPERS)}")
     if not model.direct or model.semantic:
         why = f"only a direct model with causal order can be wrapped, and {name} is not one"
         raise UsageError(f"{name}@{wrapper}: {why}")

@@ -26,7 +26,6 @@ from ..explicit.searches.search import record_early_stop
 from ..failures import replay_failure
 from .call_cache import CachedCalls, SharingRun
 from .quick_run import QuickRun, UnknownMessage, allows_quick_runs
-from .shrinking import Shrinker
 from .walks import OnStep, Walk, draw_biases, list_own_steps
 
 SMALL_SENDS = 2
@@ -167,6 +166,8 @@ class GuidedSearch:
 
     def shrink(self, name: str, watch: LimitMonitor) -> Schedule:
         """Return the run that violates a property, shrunk within the bounds, as far as `watch` allows."""
+        from .shrinking import Shrinker
+
         if name not in self.shrunk:
             self.shrunk[name] = schedule = self.statistics.found[name].schedule
             if self._scenario is None:  # a smaller run would not follow it

@@ -50,26 +50,17 @@ from .checks.property_monitors import MINIMALITY_PARTS, Properties, assign_bits
 from .event_counts import may_have_refused_send, weigh_evidence
 from .explanations import explain_undelivered, explain_violation
 from .reduction.reduced_cycles import is_acyclic
-from .reduction.reduced_search import ProbingSearch, ReducedSearch
 from .searches.breadth_first import BreadthFirstSearch
 from .searches.depth_first import DepthFirstSearch
 from .searches.fair_cycles import find_endless_run, find_lasso
-from .searches.hash_compaction import CYCLES_NOT_SEARCHED, HashCompactionSearch
 from .searches.livelocks import find_livelock
 from .searches.search import CycleFinder, Search, record_early_stop
 from .state_space import StateSpace
 from .steps.step_errors import retry_with_forwarding
-from .symmetry.process_symmetry import SymmetrySearch
 
 SEARCHES: dict[str, type[Search]] = {"bfs": BreadthFirstSearch, "dfs": DepthFirstSearch}
 """The class for each exhaustive value of the argument `search` of `explore`."""
-SEARCH_BY_STORAGE: dict[str, type[Search]] = {
-    "fingerprints": HashCompactionSearch,
-    "orbits": SymmetrySearch,
-    "reduced": ReducedSearch,
-    "probe": ProbingSearch,
-}
-"""The variants of breadth-first search, by the argument `keep` of `explore`."""
+CYCLES_NOT_SEARCHED = "there may be cycles, and they are not looked for where only fingerprints are kept"
 OMISSION_NOTE = "states were told apart by 64-bit fingerprints: one was left out with a probability of at most {:.1e}"
 ARRIVAL_UNKNOWN = (
     "messages from batches, or from a recovered state, were not checked: precede cannot tell when they have arrived, "
@@ -184,7 +175,17 @@ def _select_search(search: str, keep: str) -> type[Search]:
         return SEARCHES[search]
     if search != "bfs":
         raise UsageError(f"--search {search}: only bfs can keep {keep} instead of states")
-    return SEARCH_BY_STORAGE[keep]
+    from .reduction.reduced_search import ProbingSearch, ReducedSearch
+    from .searches.hash_compaction import HashCompactionSearch
+    from .symmetry.process_symmetry import SymmetrySearch
+
+    variants: dict[str, type[Search]] = {
+        "fingerprints": HashCompactionSearch,
+        "orbits": SymmetrySearch,
+        "reduced": ReducedSearch,
+        "probe": ProbingSearch,
+    }
+    return variants[keep]
 
 
 class CycleFindings(NamedTuple):
@@ -197,9 +198,7 @@ class CycleFindings(NamedTuple):
 def _search_cycles(search: Search, bits: dict[str, int]) -> CycleFindings:
     """Look for fair cycles among the states of a complete search. If a limit stops that, the search is incomplete."""
     finders = _select_cycle_finders(search, bits) if search.complete else {}
-    # These two searches do not keep the full graph. `returns` says that they could not rule out a cycle in it.
-    may_hide_cycles = isinstance(search, HashCompactionSearch | ReducedSearch) and search.returns
-    findings = CycleFindings({}, list(finders) if may_hide_cycles else [])
+    findings = CycleFindings({}, list(finders) if search.returns else [])
     search.watch.engine = ""  # the counts no longer grow, so they say nothing about the time left
     # In a `graded` space all runs to a state are equally long, so there is no cycle.
     keeps_graph = isinstance(search, BreadthFirstSearch | DepthFirstSearch) and not search.space.graded
@@ -231,7 +230,7 @@ def _describe_endless_runs(search: Search) -> str | None:
         return "the runs that do not end within --timers"
     if search.space.graded or is_acyclic(search.space):
         return None
-    if isinstance(search, HashCompactionSearch):
+    if search.omission is not None:  # it has kept only fingerprints
         return unknown if search.returns else None
     try:
         return "the runs that never end" if search.search_lasso(find_endless_run) else None

@@ -23,14 +23,14 @@ import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Int64s, Word, Words
 from precede.checker.support.native.kernels import kernel
+from ..explicit import symmetry as state_symmetry
 from ..explicit.steps.abstraction_levels import LIGHT, previous_send
 from ..explicit.steps.causal_pasts import has_bit
 from ..explicit.storage.hashing import mix
 from ..explicit.storage.tables import Sends, SpaceTables
-from ..explicit.symmetry import process_symmetry
 from .tables import SATURATED, Frontiers, LocalEntries
 
-MAX_PROCESSES = process_symmetry.MAX_PROCESSES
+MAX_PROCESSES = state_symmetry.MAX_PROCESSES
 """As in the state engine. Every send event is hashed under all n! permutations: 6 KB with six processes."""
 
 

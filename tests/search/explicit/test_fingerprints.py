@@ -19,8 +19,8 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.search.explicit import Limits, explore
+from precede.checker.search.explicit.explore import CYCLES_NOT_SEARCHED
 from precede.checker.search.explicit.searches import hash_compaction
-from precede.checker.search.explicit.searches.hash_compaction import CYCLES_NOT_SEARCHED
 from precede.checker.search.explicit.states.fingerprints import count_pairs, omission_probability
 from precede.checker.search.explicit.storage.row_files import RowFile
 from precede.checker.search.explicit.symmetry.symmetry_hashes import fingerprint_states

@@ -116,7 +116,6 @@ class ReducedSearch(Search):
     absorbed receipt may transmit.
     """
 
-    returns = False  # whether a fair cycle with an undelivered message could not be ruled out
     watched = NO_PROCESS  # one whose receipts are never absorbed; `input_sequences` sets it, to see all its inputs
     recorded = NO_EDGES  # which transitions are kept in `edges`
 

@@ -25,8 +25,6 @@ from ..symmetry.symmetry_hashes import fingerprint_states
 from .blocks import BlockSearch, join_numbers, list_waiting, split_number, split_numbers
 from .search import ViolationSite, pad_states
 
-CYCLES_NOT_SEARCHED = "there may be cycles, and they are not looked for where only fingerprints are kept"
-
 
 class HashCompactionSearch(BlockSearch):
     """A search that finds shortest counterexamples.
@@ -40,7 +38,6 @@ class HashCompactionSearch(BlockSearch):
         self.stored = 1
         """The number of states stored; `states` counts those that they represent."""
         self.pairs = 0
-        self.returns = False
         self.earlier = [new_fingerprint_set(0), new_fingerprint_set(0)]
         self.seen = [new_fingerprint_set(0), new_fingerprint_set(0)]
         self.origins = (RowFile(), RowFile())

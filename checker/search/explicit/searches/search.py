@@ -93,6 +93,8 @@ class Search:
     An exception of the model or of a property is stored with its step. The search raises it when it takes that step.
     """
 
+    returns = False  # whether a search that does not keep the full graph could not rule out a cycle in it
+
     def __init__(
         self, space: StateSpace, decoder: Decoder, monitor: PropertyMonitor, watch: LimitMonitor, wanted: list[int]
     ) -> None:

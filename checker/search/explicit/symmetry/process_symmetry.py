@@ -34,7 +34,7 @@ from ..state_space import StateSpace
 from ..states.fingerprints import count_pairs
 from ..storage.step_tables import MissingSteps
 from ..storage.tables import Array
-from . import symmetry_hashes
+from . import MAX_PROCESSES, symmetry_hashes
 from .symmetry_hashes import (
     EVENTS,
     PACKET_AND_PAST,
@@ -47,8 +47,6 @@ from .symmetry_hashes import (
     find_asymmetry,
 )
 
-MAX_PROCESSES = 5
-"""The maximum number of processes for which all permutations are tried."""
 UNREDUCED_STATES = 5_000
 """Levels are explored in full until they contain more than this many states."""
 SAMPLE_WALKS = 300
