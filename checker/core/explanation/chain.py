@@ -179,7 +179,8 @@ def describe_link(link: Link) -> ChainLine:
     file, line, text = _quote(link.evaluation)
     is_literal = text.endswith(f" = {link.value.removeprefix('gives ')}")  # `busy = False` needs no "gives False"
     value = "" if is_literal else link.value
-    return ChainLine(link.log.step, link.log.process, file, line, text, value, link.log.is_final)
+    log, execution = link.log, link.evaluation.locate()
+    return ChainLine(log.step, log.process, file, line, text, value, log.is_final, execution=execution)
 
 
 def find_header(run: RunLog, packet: object) -> list[Link]:

@@ -43,7 +43,7 @@ def describe_conditions(roots: Sequence[Evaluation]) -> tuple[Condition, ...]:
     for evaluation, depth, row in _walk_causes(roots):
         site, outcome = evaluation.site, describe_outcome(evaluation)
         first = Condition(site.file, site.node.lineno, shorten(site.text, MAX_TEXT_LENGTH), outcome, (), depth)
-        known = conditions.get((site, outcome), first)
+        known = conditions.get((site, outcome), first._replace(execution=evaluation.locate()))
         conditions[site, outcome] = known._replace(values=(*known.values, row))
     return tuple(one._replace(values=_abridge_rows(one.values)) for one in list(conditions.values())[:MAX_CONDITIONS])
 

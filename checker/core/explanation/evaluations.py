@@ -21,6 +21,7 @@ from typing import Any, NamedTuple, Protocol
 
 from precede.models import Message
 from ..causal_past import MessageId
+from ..trace.explanation_data import Execution
 from .buffer_entries import COLLECTIONS, SCALARS, find_entry, list_items
 from .line_record import Entry, LineRecord
 from .probes import Site
@@ -84,6 +85,12 @@ class Evaluation:
     index: int = 0
     """For an item: its iterable, and its position there."""
 
+    def locate(self) -> Execution | None:
+        """Return where the listing has its line. Of the calls after the last step, that has only the refusals."""
+        log = self.probe.log
+        moment = log.lines.indices.get(self.line)
+        return None if moment is None or (log.is_final and log.refused is None) else Execution(moment, log.refused)
+
 
 class Variable(NamedTuple):
     """The history of a local variable.
@@ -121,6 +128,8 @@ class Log:
 
     def __init__(self, observer: Observer, step: int, process: int, is_final: bool = False) -> None:
         self.observer, self.step, self.process, self.is_final = observer, step, process, is_final
+        self.refused: int | None = None
+        """The number of the packet that the call has refused."""
         self.evaluations: list[Evaluation] = []
         self.max_evaluations = MAX_EVALUATIONS
         self.lines = LineRecord()

@@ -6,7 +6,7 @@ import ast
 
 from ..trace.data import Trace
 from ..trace.failure import Frame, format_frames
-from ..trace.values import printable
+from ..trace.phrase import Phrase, name_line, quote_code
 
 
 def failure_place_lines(trace: Trace) -> list[str]:
@@ -33,4 +33,5 @@ def _quote_enclosing_loops(trace: Trace, frame: Frame) -> list[str]:
     loops = (node for node in nodes if isinstance(node, ast.While))
     starts = [loop.lineno for loop in loops if loop.lineno <= frame.line <= (loop.end_lineno or 0)]
     texts = source.encode().splitlines()  # unlike a string, bytes are split where the parser splits them
-    return [printable(f"  {frame.file}:{line}: `{texts[line - 1].decode().strip()}`") for line in starts]
+    quotes = {line: quote_code(texts[line - 1].decode().strip()) for line in starts}
+    return [Phrase("  ", name_line(frame.file, line), ": ", quote) for line, quote in quotes.items()]

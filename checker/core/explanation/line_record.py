@@ -10,6 +10,7 @@ import sys
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import cached_property
 from os.path import basename
 from types import FrameType
 
@@ -139,6 +140,17 @@ class LineRecord:
             note = "the rest of the call is left out"
             moments[expected] = Moment("cut", *place, notes=(note,))
         return moments
+
+    @cached_property
+    def indices(self) -> dict[Entry, int]:
+        """The index of each entry among the moments of the finished call. One that is cut out has none."""
+        indices: dict[Entry, int] = {}
+        cuts = expected = 0
+        for entry in self._select():
+            cuts += entry.number > expected
+            indices[entry] = len(indices) + cuts
+            expected = entry.number + 1
+        return indices
 
     def _select(self) -> list[Entry]:
         """Return the entries at both ends, and the calls that are under way after the cut, with their callers."""

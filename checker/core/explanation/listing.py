@@ -84,14 +84,10 @@ def _skip_moves(link: Link) -> Link | None:
 
 
 def _describe_call(run: RunLog, call: Call, first_index: int) -> ModelCall:
-    moments = enumerate(call.log.lines.list_moments().items())
-    indices = {number: index for index, (number, moment) in moments if moment.kind != "cut"}
-
     def describe(value: Any, path: Path, link: Link, packet: int | None) -> AssignedPart:
         line = describe_link(link)
-        return AssignedPart(
-            name_part(value, path, first_index), line.file, line.line, packet, indices.get(link.evaluation.line.number)
-        )
+        moment = line.execution and line.execution.moment
+        return AssignedPart(name_part(value, path, first_index), line.file, line.line, packet, moment)
 
     assigned = [describe(call.after, path, link, None) for path, link in list_assigned(run, call)]
     for number, packet in call.packets:

@@ -7,6 +7,7 @@ The test read these parts of the state:
     model.py:17: `clock[k] = min(clock[k], stamp[k])`
 
 Each sentence states what the run or an experiment showed. None says which line is wrong, or what it should do.
+A sentence that names a step or a line, or quotes source, is a `Phrase`, from which the page takes its links.
 """
 
 from __future__ import annotations
@@ -22,8 +23,9 @@ from precede.checker.support.errors import PrecedeError
 from precede.checker.support.progress import join_with_and
 from ..causal_past import MessageId
 from ..trace.data import Delivery, Trace
-from ..trace.explanation_data import MAX_REASONS, ChainLine, Condition, LostDependency, Reason, SourceLine
+from ..trace.explanation_data import MAX_REASONS, ChainLine, Condition, Execution, LostDependency, Reason, SourceLine
 from ..trace.lifetimes import find_stuck_messages, is_in_no_field
+from ..trace.phrase import Phrase, name_line, name_step, quote_code
 from ..trace.values import CLASS, format_fields, holds_message, printable, shorten
 from .assignments import UNCHANGED
 from .state_table import Cells, StateTable, align_table, build_state_table
@@ -113,7 +115,8 @@ def explain_messages(trace: Trace) -> list[Explanation]:
         waits = (_explain_wait(trace, *copy, reasons.get(copy)) for copy in stuck)
         distinct: dict[object, Explanation] = {}
         for wait in waits:
-            distinct.setdefault((wait.message, wait.conditions), wait)
+            tests = tuple(one._replace(execution=None) for one in wait.conditions)
+            distinct.setdefault((wait.message, tests), wait)
         return list(distinct.values())
     return _explain_delivery(trace, wrong, reasons.get(wrong))
 
@@ -147,12 +150,12 @@ def explanation_rows(trace: Trace, explanations: Sequence[Explanation], verbose:
     if trace.explanation_error:
         rows += [Row(""), Row(f"The verdict stands, but its explanation failed: {trace.explanation_error}")]
     # A trace may come from anywhere, and its text must not control the terminal.
-    return [row._replace(text=printable(row.text), cells=tuple(map(printable, row.cells))) for row in rows]
+    return [row._replace(text=Phrase(row.text), cells=tuple(map(printable, row.cells))) for row in rows]
 
 
 def _test_rows(explanation: Explanation) -> list[Row]:
     lines = ["", explanation.sentence, *(f"  {row}" for row in explanation.values)]
-    lines += [f"  {file}:{line}: `{text}`" for file, line, text in explanation.lines]
+    lines += [Phrase("  ", name_line(file, line), ": ", quote_code(text)) for file, line, text in explanation.lines]
     return [Row(line, explanation.tested) for line in [*lines, *_condition_lines(explanation.conditions)]]
 
 
@@ -166,8 +169,8 @@ def _final_state_lines(trace: Trace, explanation: Explanation) -> list[str]:
 
 
 def _explain_property(trace: Trace, reason: Reason) -> Explanation:
-    when = f"after step {reason.step}" if reason.step else "at the start"
-    sentence = f"Why {reason.method} is {'true' if trace.example else 'false'} {when}:"
+    when = Phrase("after ", name_step(reason.step)) if reason.step else "at the start"
+    sentence = Phrase(f"Why {reason.method} is {'true' if trace.example else 'false'} ", when, ":")
     found = Explanation(reason.message, reason.process, sentence, reason.conditions, (*_list_caveats(trace, reason),))
     if table := build_state_table(trace, reason):
         writers = (ChainSection("These lines wrote them:", table.writers),) if table.writers else ()
@@ -182,7 +185,9 @@ def _explain_delivery(trace: Trace, delivery: Delivery, reason: Reason | None) -
     if loss and loss.kind == "ignored":  # only in an older trace; it said nothing about the cause
         loss = None
     if loss and not loss.observation:  # an older trace, whose kind of loss was partly a guess
-        sentence = f"Experiments singled out step {loss.step}, at {trace.names.process(loss.process)}:"
+        sentence = Phrase(
+            "Experiments singled out ", name_step(loss.step), f", at {trace.names.process(loss.process)}:"
+        )
         old = [Explanation(message, process, sentence, step=loss.step, values=loss.values, lines=loss.lines)]
         return old + _explain_delivery(replace(trace, lost_dependency=None), delivery, reason)
     remarks = [_describe_loss(loss)] if loss else []
@@ -190,18 +195,19 @@ def _explain_delivery(trace: Trace, delivery: Delivery, reason: Reason | None) -
     if not (reason and (reason.conditions or reason.chain)):  # with nothing to quote, the remarks are the sentence
         if reason:
             remarks += _describe_unrecorded(reason)
-        return [Explanation(message, process, " ".join(remarks), step=loss_step)] if remarks else []
+        sentence = Phrase(*[part for remark in remarks for part in (" ", remark)][1:])
+        return [Explanation(message, process, sentence, step=loss_step)] if remarks else []
     deed = f"let it through after {_name_tests(reason)}:" if reason.conditions else "delivered it."
     sentence = f"Why {trace.names.message(message)} is delivered at {trace.names.place(process)}: "
-    sentence += f"in step {reason.step}, {reason.method} {deed}"
+    sentence = Phrase(sentence, "in ", name_step(reason.step), f", {reason.method} {deed}")
     found = Explanation(message, process, sentence, reason.conditions, (*remarks, *_list_caveats(trace, reason)))
     return [found._replace(step=loss_step, tested=reason.step, chain=_list_sections(trace, reason))]
 
 
 def _describe_loss(loss: LostDependency) -> str:
     is_of_state = loss.kind in ("unrecorded", "forgotten", "unprotected") and loss.values
-    changes = f" In step {loss.step}, {'; '.join(loss.values[:MAX_CHANGES])}" if is_of_state else ""
-    return f"{loss.observation}.{changes}"
+    changes = Phrase(" In ", name_step(loss.step), ", ", "; ".join(loss.values[:MAX_CHANGES]))
+    return Phrase(loss.observation, ".", changes if is_of_state else "")
 
 
 def _list_sections(trace: Trace, reason: Reason) -> tuple[ChainSection, ...]:
@@ -213,7 +219,8 @@ def _list_sections(trace: Trace, reason: Reason) -> tuple[ChainSection, ...]:
         if role == "test":
             title = f"{_name_tests(reason).capitalize()} {read} these parts of the state:"
         elif role == "computation":
-            title = f"In step {step}, {trace.names.process(process)} computed the header, the latest line first:"
+            who = trace.names.process(process)
+            title = Phrase("In ", name_step(step), f", {who} computed the header, the latest line first:")
         elif role == "header":
             title = f"Those lines {read} these parts of its state:"
         else:  # a trace of 0.10
@@ -221,9 +228,10 @@ def _list_sections(trace: Trace, reason: Reason) -> tuple[ChainSection, ...]:
         sections.append(ChainSection(title, lines))
     if reason.changes:
         retest = "" if reason.is_retested or reason.unrecorded else ", which has not run since"
-        title = f"The state changed after this test of step {reason.step}{retest}:"
+        title = Phrase("The state changed after this test of ", name_step(reason.step), f"{retest}:")
         position = 1 if reason.chain and reason.chain[0].role == "test" else 0
-        sections.insert(position, ChainSection(title if reason.conditions else "The state changed:", reason.changes))
+        changes = tuple(line._replace(role="change") for line in reason.changes)
+        sections.insert(position, ChainSection(title if reason.conditions else "The state changed:", changes))
     if reason.drop:
         sections.insert(0, ChainSection(f"{trace.names.message(reason.message)} is lost here:", reason.drop))
     return tuple(sections)
@@ -249,40 +257,42 @@ def _section_rows(trace: Trace, section: ChainSection, quoted: set[SourceLine], 
 
 
 def _describe_chain_line(trace: Trace, line: ChainLine, quoted: set[SourceLine]) -> list[str]:
-    source = _quote_once(SourceLine(line.file, line.line, line.text), quoted)
+    source = _quote_once(SourceLine(line.file, line.line, line.text), line.execution, quoted)
     if line.parts:
         unchanged = ", without a change" if line.value.endswith(UNCHANGED) else ""
-        written = f"  {', '.join(line.parts)}, last written {_name_time(line)}{unchanged}:"
-        return [written, *_writer_lines(source, line.callers, quoted)]
+        written = Phrase(f"  {', '.join(line.parts)}, last written ", _name_time(line), f"{unchanged}:")
+        return [written, *_writer_lines(source, line, quoted)]
+    if line.role == "change":  # other lines of the step may have had a share in that
+        deed = f", {trace.names.process(line.process)} {line.value}, last written here:"
+        return [Phrase("  in ", name_step(line.step), deed), Phrase("    ", source)]
+    value = f" {line.value}".rstrip()
     if line.role:
-        return [f"  {source} {line.value}".rstrip()]
-    if line.value.startswith(("changed ", "set ")):  # other lines of the step may have had a share in that
-        who = trace.names.process(line.process)
-        return [f"  in step {line.step}, {who} {line.value}, last written here:", f"    {source}"]
-    when = f"step {line.step}" if line.step else "start"
+        return [Phrase("  ", source, value)]
+    when = name_step(line.step) if line.step else "start"
     when = "end" if line.is_final else when
-    return [f"  {when} at {trace.names.place(line.process)}, {source} {line.value}".rstrip()]
+    return [Phrase("  ", when, f" at {trace.names.place(line.process)}, ", source, value)]
 
 
 def _is_initial_writer(line: ChainLine) -> bool:
     return bool(line.parts) and line.step == 0 and not line.is_final
 
 
-def _quote_once(source: SourceLine, quoted: set[SourceLine]) -> str:
+def _quote_once(source: SourceLine, execution: Execution | None, quoted: set[SourceLine]) -> str:
     """Return the place of a line, and its text unless that is in `quoted`, to which it is added."""
-    text = " (see above)" if source in quoted else f": `{source.text}`"
+    text = " (see above)" if source in quoted else Phrase(": ", quote_code(source.text))
     quoted.add(source)
-    return f"{source.file}:{source.line}{text}"
+    return Phrase(name_line(source.file, source.line, execution), text)
 
 
-def _writer_lines(writer: str, callers: Sequence[SourceLine], quoted: set[SourceLine]) -> list[str]:
+def _writer_lines(source: str, writer: ChainLine, quoted: set[SourceLine]) -> list[str]:
     """Return the line that wrote a part, and its callers. One that is quoted already takes no row of its own."""
-    lines = [f"    {writer}"]
-    for index, caller in enumerate(callers):
+    lines: list[str] = [Phrase("    ", source)]
+    for index, caller in enumerate(writer.callers):
         if caller in quoted:
-            lines[-1] += f", {'from' if index else 'called from'} {caller.file}:{caller.line}"
+            place = name_line(caller.file, caller.line, writer.execution)
+            lines[-1] = Phrase(lines[-1], ", from " if index else ", called from ", place)
         else:
-            lines.append(f"    called from {_quote_once(caller, quoted)}")
+            lines.append(Phrase("    called from ", _quote_once(caller, writer.execution, quoted)))
     return lines
 
 
@@ -300,7 +310,7 @@ def _join_parts(lines: Sequence[ChainLine]) -> str:
 def _name_time(line: ChainLine) -> str:
     if line.is_final:  # the call gives no step, so its changes are dropped
         return "earlier in this call"
-    return f"in step {line.step}" if line.step else "at the start"
+    return Phrase("in ", name_step(line.step)) if line.step else "at the start"
 
 
 def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason | None) -> Explanation:
@@ -321,13 +331,13 @@ def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason
     shown = [(field, shorten(text, MAX_FIELD_LENGTH)) for field, text in fields if field.rpartition(".")[2] != CLASS]
     holding = tuple((field, text) for field, text in shown if field in buffer)
     others = tuple((field, text) for field, text in shown if field not in buffer)
-    sentence = f"Why {name} {'is undelivered' if is_gone else 'waits'} at {trace.names.place(process)}: {cause}"
+    sentence = Phrase(f"Why {name} {'is undelivered' if is_gone else 'waits'} at {trace.names.place(process)}: ", cause)
     found = Explanation(message, process, sentence, (), tuple(remarks), holding, others)
     if reason is None:
         return found
     if reason.drop and reason.drop[0].step != reason.step:  # a test in another step is not what has lost it
-        deed = f"in step {reason.drop[0].step}, {trace.names.process(process)} dropped it."
-        sentence = f"Why {name} is undelivered at {trace.names.place(process)}: {deed}"
+        deed = Phrase("in ", name_step(reason.drop[0].step), f", {trace.names.process(process)} dropped it.")
+        sentence = Phrase(f"Why {name} is undelivered at {trace.names.place(process)}: ", deed)
         found = found._replace(sentence=sentence, remarks=found.remarks[-1:] if is_gone else (), is_dropped=True)
         return found._replace(tested=reason.drop[0].step, chain=_list_sections(trace, reason)[:1])
     found = found._replace(conditions=reason.conditions, remarks=(*remarks, *_list_caveats(trace, reason)))
@@ -343,10 +353,10 @@ def _describe_wait(trace: Trace, reason: Reason | None, is_refused: bool, is_buf
         what = "it" if is_refused else "a control message"
         return f"in the final state, {reason.method} refuses {what}{' here:' if reason.conditions else '.'}"
     is_final = reason.method == "internal" and reason.step == trace.violated_after
-    when = "in the final state" if is_final else f"in step {reason.step}"
+    when = "in the final state" if is_final else Phrase("in ", name_step(reason.step))
     verb = "transmit" if reason.process == reason.message[0] and reason.method == "send" else "deliver"
     deed = "held it back" if is_buffered else f"did not {verb} it"
-    return f"{when}, {reason.method} {deed}" + (f" after {_name_tests(reason)}:" if reason.conditions else ".")
+    return Phrase(when, f", {reason.method} {deed}", f" after {_name_tests(reason)}:" if reason.conditions else ".")
 
 
 def _name_tests(reason: Reason) -> str:
@@ -374,16 +384,20 @@ def _list_notation_remarks(trace: Trace, reason: Reason) -> list[str]:
         is_new_start = step.kind == "restart" and not step.called  # `recover` keeps the numbers
         if is_new_start and any(later.is_send and later.process == step.process for later in trace.steps[number:]):
             who = trace.names.process(step.processes[0])
-            remarks.append(f"Beside the source, the messages of {who} count from 1 again after step {number}.")
+            remark = f"Beside the source, the messages of {who} count from 1 again after "
+            remarks.append(Phrase(remark, name_step(number), "."))
     return remarks
 
 
 def _condition_lines(conditions: tuple[Condition, ...]) -> list[str]:
-    lines, previous = [], ""
+    lines: list[str] = []
+    previous = ""
     for one in conditions:
         indent = "  " * (one.depth + 1)
-        place = f"{one.file}:{one.line}: "
+        place = Phrase(name_line(one.file, one.line, one.execution), ": ")
         values = f": {'; '.join(one.values)}" if one.values else ""
-        lines.append(f"{indent}{'' if place == previous else place}`{one.test}` {one.outcome}{values}")
+        lines.append(
+            Phrase(indent, "" if place == previous else place, quote_code(one.test), f" {one.outcome}{values}")
+        )
         previous = place
     return lines

@@ -94,7 +94,8 @@ class RunLog:
         self.unrecorded |= dict.fromkeys(log.unrecorded)
         if outcomes != []:  # None is a failed call, and no refusal
             return None
-        self.calls.append(Call(log, method, state, next(iter(inputs), None), refused=transit and transit.number))
+        log.refused = transit and transit.number
+        self.calls.append(Call(log, method, state, next(iter(inputs), None), refused=log.refused))
         return self.calls[-1]
 
     def call_property(

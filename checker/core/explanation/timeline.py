@@ -21,10 +21,14 @@ class _OpenLine:
 
 
 def order_by_time(call: ModelCall) -> ModelCall:
-    """Return a call in which each note follows the calls that ran before it. The variables follow all of them.
+    """Return a call in which each note follows the calls that ran before it. The variables follow all of them."""
+    ordered, positions = order_moments(call)
+    assigned = (part if part.moment is None else part._replace(moment=positions[part.moment]) for part in call.assigned)
+    return call._replace(moments=tuple(ordered), assigned=tuple(assigned))
 
-    An assigned part gets the piece of its line that has the last note.
-    """
+
+def order_moments(call: ModelCall) -> tuple[list[Moment], dict[int, int]]:
+    """Return the moments in the order of time, and the new index of each: that of the piece with its last note."""
     ordered: list[Moment] = []
     positions: dict[int, int] = {}  # by the index of a stored moment
     open_lines: list[_OpenLine] = []
@@ -54,5 +58,4 @@ def order_by_time(call: ModelCall) -> ModelCall:
         else:
             ordered.append(moment)
     end_lines(0)
-    assigned = (part if part.moment is None else part._replace(moment=positions[part.moment]) for part in call.assigned)
-    return call._replace(moments=tuple(ordered), assigned=tuple(assigned))
+    return ordered, positions

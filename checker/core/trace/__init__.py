@@ -3,7 +3,7 @@
 - The data and how it is recorded: `data`, `explanation_data`, `recorder`, `lifetimes`, `signals`, `values`.
 - The JSON file: `file`, `parser`, `explanation_parser`, `fields`, `consistency`; `version_1` and `legacy_text` for
   older files.
-- Printing and replay: `text`, `value_changes`, `replay`, `step_differences`.
+- Printing and replay: `text`, `phrase`, `value_changes`, `replay`, `step_differences`.
 
 The same run always gives the same bytes. The package `explanation` finds what the model's source did in that run.
 """

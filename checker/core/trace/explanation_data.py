@@ -27,11 +27,19 @@ MAX_NOTES = 25
 """How many notes a `Moment` has at most."""
 
 
+class Execution(NamedTuple):
+    """Locates a quoted line in the listing, given its step and process: it has the index `moment` in the `ModelCall`
+    with this `refused`. A line has none if its call is not listed, or its trace is of 0.15 or older."""
+
+    moment: int
+    refused: int | None = None
+
+
 class Condition(NamedTuple):
     """A test in the model's source and its `outcome`, such as "is false".
 
     `values` has a row, such as "stamp[2] = 2, clock[2] = 0", for each time that it had this outcome. A condition of a
-    greater `depth` explains the one before it.
+    greater `depth` explains the one before it. `execution` is that of the first row.
     """
 
     file: str
@@ -40,6 +48,7 @@ class Condition(NamedTuple):
     outcome: str
     values: tuple[str, ...]
     depth: int
+    execution: Execution | None = None
 
 
 class MissedDelivery(NamedTuple):
@@ -79,6 +88,7 @@ class ChainLine(NamedTuple):
     parts: tuple[str, ...] = ()
     callers: tuple[SourceLine, ...] = ()
     is_uncertain: bool = False
+    execution: Execution | None = None
 
 
 class Reason(NamedTuple):

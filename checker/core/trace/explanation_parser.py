@@ -21,6 +21,7 @@ from .explanation_data import (
     ChainLine,
     Condition,
     ExecutedLine,
+    Execution,
     Listing,
     LostDependency,
     MissedDelivery,
@@ -126,6 +127,7 @@ def _parse_chain_line(fields: JsonFields, n: int, steps: int) -> ChainLine:
         parts=tuple(fields.strings("parts", MAX_CHAIN_PARTS)),
         callers=tuple(SourceLine(*_parse_line(caller), caller.string("text")) for caller in callers),
         is_uncertain="is_uncertain" in fields.names() and fields.boolean("is_uncertain"),
+        execution=_parse_execution(fields),
     )
 
 
@@ -142,9 +144,17 @@ def _parse_conditions(owner: JsonFields, name: str) -> tuple[Condition, ...]:
             outcome=one.string("outcome"),
             values=tuple(one.strings("values", MAX_CONDITIONS)),
             depth=one.integer("depth", 0, MAX_CONDITIONS),
+            execution=_parse_execution(one),
         )
         for one in owner.objects(name, MAX_CONDITIONS)
     )
+
+
+def _parse_execution(owner: JsonFields) -> Execution | None:
+    if "execution" not in owner.names():
+        return None
+    fields = owner.object("execution")
+    return Execution(fields.integer("moment", 0, MAX_VALUES), fields.optional_integer("refused", 1, MAX_EXACT_INT))
 
 
 def _parse_line(fields: JsonFields) -> tuple[str, int]:

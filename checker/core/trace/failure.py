@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from precede.checker.support.progress import counted
 from .fields import JsonFields
-from .values import printable
+from .phrase import LineTarget, Phrase, Piece
 
 MAX_FRAMES = 10
 """Of a deeper stack, such as that of an endless recursion, the frames in the middle are left out."""
@@ -60,13 +60,14 @@ def format_frames(frames: Sequence[Frame]) -> list[str]:
     for index, frame in enumerate(distinct):
         if frame.omitted:
             lines.append(f"  [{counted(frame.omitted, 'more call')}]")
-        lines.append(f'  File "{frame.file}", line {frame.line}, in {frame.function}')
+        place = Piece("line", f'File "{frame.file}", line {frame.line}', LineTarget(frame.file, frame.line))
+        lines.append(Phrase("  ", place, f", in {frame.function}"))
         is_quoted = index > 0 and (distinct[index - 1].file, distinct[index - 1].line) == (frame.file, frame.line)
         if frame.text and (frame.omitted or not is_quoted):  # a comprehension has the line of its function
             lines.append(f"    {frame.text}")
         inner_values = {value for inner in distinct[index + 1 :] for value in inner.values}
         lines += [f"      {name} = {value}" for name, value in frame.values if (name, value) not in inner_values]
-    return list(map(printable, lines))
+    return list(map(Phrase, lines))
 
 
 def _fold_frames(frames: Sequence[Frame]) -> list[Frame]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any
@@ -12,9 +11,9 @@ from precede.checker.core.explanation.folding import fold_repetitions
 from precede.checker.core.explanation.listing import build_listing
 from precede.checker.core.explanation.reason_text import Explanation
 from precede.checker.core.explanation.run_log import RunLog
-from precede.checker.core.explanation.timeline import order_by_time
+from precede.checker.core.explanation.timeline import order_by_time, order_moments
 from precede.checker.core.trace.data import Trace, TracePacket
-from precede.checker.core.trace.explanation_data import Listing, ModelCall, Moment, SourceLine
+from precede.checker.core.trace.explanation_data import ChainLine, Condition, Listing, ModelCall, Moment, SourceLine
 from precede.checker.core.trace.lifetimes import find_stuck_messages
 from precede.checker.core.trace.values import Value, format_named, is_map, list_parts
 from .replay import Replay
@@ -49,7 +48,6 @@ def build_model_pane(trace: Trace, listing: Listing, explanations: Sequence[Expl
     keys          [key, its text in the name of a part], for the keys of all mappings in states and headers
     """
     packets = {packet.number: packet for step in trace.steps for packet in step.packets}
-    listing = listing._replace(calls=tuple(map(order_by_time, listing.calls)))
     marks = [mark for group, why in enumerate(explanations) for mark in _list_marks(listing, packets, group, why)]
     listing, marks = _fold_listing(trace, listing, marks)
     sections = [_build_section(trace, call, packets) for call in listing.calls]
@@ -71,10 +69,10 @@ def build_model_pane(trace: Trace, listing: Listing, explanations: Sequence[Expl
 
 
 def _fold_listing(trace: Trace, listing: Listing, marks: Sequence[PaneMark]) -> tuple[Listing, list[PaneMark]]:
-    """Fold what repeats in each call, apart from the marked moments, and number the remaining moments anew."""
+    """Put each call into the order of time, and fold what repeats in it, apart from the marked moments."""
     calls: list[ModelCall] = []
     positions: dict[tuple[int | None, int | None], int] = {}  # by section and former index
-    for section, call in enumerate(listing.calls):
+    for section, call in enumerate(map(order_by_time, listing.calls)):
         quoted = [mark.moment for mark in marks if mark.section == section and mark.moment is not None]
         moments = fold_repetitions(trace, call, quoted)
         positions |= {(section, index): position for position, index in enumerate(moments)}
@@ -119,32 +117,35 @@ def _list_marks(
 ) -> Iterator[PaneMark]:
     """Yield the tests and the chain of an explanation."""
 
-    def locate(step: int, process: int, file: str, line: int, is_test: bool) -> int | None:
-        """Return the call that ran the line: for a test, rather a refusal of the message; else the step's own call."""
+    def locate(step: int, process: int, quoted: Condition | ChainLine, is_test: bool) -> int | None:
+        """Return the call that ran a line. An older trace does not say, so prefer a refusal of the message for a test,
+        and else the step's own call."""
         ranked = []
         for index, call in enumerate(listing.calls):
-            if (call.step, call.process) == (step, process) and _has_run(call, file, line):
+            is_meant = quoted.execution is None or quoted.execution.refused == call.refused
+            if (call.step, call.process) == (step, process) and is_meant and _has_run(call, quoted.file, quoted.line):
                 refuses_it = call.refused in packets and packets[call.refused].message == explanation.message
                 ranked.append((not (is_test and refuses_it), call.refused is not None, index))
         return min(ranked)[-1] if ranked else None
 
-    def mark(step: int, section: int | None, file: str, line: int, texts: list[str], is_after: bool) -> PaneMark:
+    def mark(step: int, section: int | None, quoted: Condition | ChainLine, texts: list[str]) -> PaneMark:
         """Return the mark of a line. It repeats the explanation's `texts` only if no moment shows what the line did."""
-        moment = None if section is None else _find_moment(listing.calls[section].moments, file, line, texts)
-        note = "; ".join(texts).replace("`", "") if moment is None else ""
-        return PaneMark(group, step, section, file, line, note, is_after, moment)
+        call = None if section is None else listing.calls[section]
+        moment = call and _find_moment(call, quoted)
+        note = "; ".join(texts) if moment is None else ""
+        is_after = call is not None and call.refused is not None
+        return PaneMark(group, step, section, quoted.file, quoted.line, note, is_after, moment, quoted.execution)
 
     if (step := explanation.tested) is not None:
-        for (file, line), same in groupby(explanation.conditions, lambda condition: (condition.file, condition.line)):
+        for _, same in groupby(explanation.conditions, lambda condition: (condition.file, condition.line)):
             test, *operands = same
             values = [row for condition in (test, *operands) for row in condition.values]
-            section = locate(step, explanation.process, file, line, is_test=True)
-            is_refusal = section is not None and listing.calls[section].refused is not None
-            yield mark(step, section, file, line, [f"`{test.test}` {test.outcome}", *values], is_refusal)
+            section = locate(step, explanation.process, test, is_test=True)
+            yield mark(step, section, test, [f"{test.test} {test.outcome}", *values])
     for quoted in (quoted for part in explanation.chain for quoted in part.lines):
-        section = locate(quoted.step, quoted.process, quoted.file, quoted.line, is_test=quoted.is_final)
-        texts = [f"`{quoted.text}` {quoted.value}"] if quoted.value else []
-        writer = mark(quoted.step, section, quoted.file, quoted.line, [*texts, *quoted.parts], quoted.is_final)
+        section = locate(quoted.step, quoted.process, quoted, is_test=quoted.is_final)
+        texts = [f"{quoted.text} {quoted.value}"] if quoted.value else []
+        writer = mark(quoted.step, section, quoted, [*texts, *quoted.parts])._replace(is_after=quoted.is_final)
         yield writer
         yield from _mark_callers(listing, writer, quoted.callers)
 
@@ -156,26 +157,19 @@ def _has_run(call: ModelCall, file: str, line: int) -> bool:
 
 def _mark_callers(listing: Listing, callee: PaneMark, callers: Sequence[SourceLine]) -> Iterator[PaneMark]:
     """Yield the lines that called a marked one, the innermost first, each at its latest moment before that."""
-    moments = () if callee.section is None else listing.calls[callee.section].moments[: callee.moment]
+    moments = [] if callee.section is None else order_moments(listing.calls[callee.section])[0][: callee.moment]
     for file, line, _ in callers:
         earlier = [i for i, moment in enumerate(moments) if (moment.file, moment.line) == (file, line)]
         yield callee._replace(file=file, line=line, note="", moment=max(earlier, default=None))
 
 
-def _find_moment(moments: Sequence[Moment], file: str, line: int, texts: Sequence[str]) -> int | None:
-    """Return the index of the execution of a line that an explanation quotes with these `texts`; None if it has none.
-
-    A heuristic, since an explanation names no moment: it is the last of those whose notes have most of these values.
-    """
-    pieces = [piece for text in texts for piece in re.split(r" gives |, (?=[^ ]+ = )", text)]
-    # A line may know a part of the state by another name: only "[2] = 1" of "clock[2] = 1" is surely the same.
-    pieces += [ending for piece in pieces for ending in re.findall(r"\[\w+\] = .*", piece)]
-    ranked = []
-    for index, moment in enumerate(moments):
-        if moment.kind in ("line", "result") and (moment.file, moment.line) == (file, line):
-            matches = sum(piece in note for piece in pieces for note in moment.notes)
-            ranked.append((matches, index))
-    return max(ranked)[1] if ranked else None
+def _find_moment(call: ModelCall, quoted: Condition | ChainLine) -> int | None:
+    """Return the index, in the order of time, of the quoted execution; None if the explanation names none."""
+    ordered, positions = order_moments(call)
+    index = positions.get(quoted.execution.moment) if quoted.execution else None
+    # A test in a later line of its statement, or in a lambda, has no moment of its own.
+    is_own = index is not None and (ordered[index].file, ordered[index].line) == (quoted.file, quoted.line)
+    return index if is_own else None
 
 
 def _list_keys(value: Value) -> Iterator[Value]:

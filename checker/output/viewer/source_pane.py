@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from precede.checker.core.trace.explanation_data import Moment
+from precede.checker.core.trace.explanation_data import Execution, Moment
 from precede.checker.core.trace.values import printable
 from .highlighting import highlight_lines
 
@@ -34,7 +34,8 @@ class PaneSection(NamedTuple):
 class PaneMark(NamedTuple):
     """A line that explanation number `group`, from 0, quotes from a step. `section` is the index of the section in
     which it ran, if any. `is_after`: it was evaluated in the state after that step, as a guard that is false.
-    `moment` is the index, in that section, of the execution that is meant. The `note` is shown in its step only."""
+    `moment` is the index, in that section, of the execution that is meant. The `note` is shown in its step only.
+    `execution` is that by which the explanation names the line or, for a caller, the line that it called."""
 
     group: int
     step: int
@@ -44,6 +45,7 @@ class PaneMark(NamedTuple):
     note: str = ""
     is_after: bool = False
     moment: int | None = None
+    execution: Execution | None = None
 
 
 def encode_pane(

@@ -19,6 +19,14 @@ def _line_fields(path: str) -> Fields:
     }
 
 
+def _execution_fields(path: str) -> Fields:
+    return {
+        f"{path}[].execution": (NotRequired[dict], "where the listing has it, among the calls of its step and process"),
+        f"{path}[].execution.moment": (int, "the index of the moment in its call"),
+        f"{path}[].execution.refused": (int | None, "the field `refused` of that call"),
+    }
+
+
 def _chain_fields(path: str, meaning: str, kind: object = Added[list]) -> Fields:
     return {
         path: (kind, meaning),
@@ -37,6 +45,7 @@ def _chain_fields(path: str, meaning: str, kind: object = Added[list]) -> Fields
         **_line_fields(f"{path}[].callers"),
         f"{path}[].callers[].text": (str, "its source"),
         f"{path}[].is_uncertain": (NotRequired[bool], "true if some of these parts may not have been read"),
+        **_execution_fields(path),
     }
 
 
@@ -47,6 +56,7 @@ def _condition_fields(path: str) -> Fields:
         f"{path}[].outcome": (str, 'such as "is false"'),
         f"{path}[].values": (list[str], "the values of its operands, for each time it had this outcome"),
         f"{path}[].depth": (int, "from 0; a deeper test explains the one before it"),
+        **_execution_fields(path),
     }
 
 
