@@ -194,7 +194,7 @@ def test_concurrent_messages_do_not_overtake_each_other():
 @pytest.mark.parametrize(
     ("command", "code"),
     [
-        *((f"export --to {format} -o out.txt", 0) for format in ("itf-py", "shiviz", "mermaid", "dot", "svg")),
+        *((f"export --to {format} -o out.txt", 0) for format in ("itf", "shiviz", "mermaid", "dot", "svg")),
         *(
             (command, 0)
             for command in ("show -v", "show --process bob", "draw -o -", "html -o -", "show --messages none")
@@ -209,14 +209,6 @@ def test_every_trace_command_works_or_refuses_in_one_line(command, code, tmp_pat
     import_text(CHAT, tmp_path)
     assert run(["trace", *command.split(), "t.json"]) == code
     assert capsys.readouterr().err.count("\n") == bool(code)
-
-
-def test_a_plain_itf_export_keeps_the_field_from_and_gives_one_line_of_advice(tmp_path, monkeypatch, capsys):
-    monkeypatch.chdir(tmp_path)
-    import_text(CHAT, tmp_path)
-    assert run(["trace", "export", "t.json", "--to", "itf", "-o", "out.txt"]) == 0
-    [advice] = capsys.readouterr().err.splitlines()
-    assert advice.endswith("give --to itf-py") and '"from": ' in (tmp_path / "out.txt").read_text()
 
 
 def test_control_characters_do_not_reach_the_terminal(tmp_path, capsys):

@@ -43,7 +43,7 @@ EXPORT_ENDINGS = {
     **{".dot": "dot", ".gv": "dot", **FIGURE_ENDINGS, ".py": "python", ".tla": "tla"},
     **dict.fromkeys((".js", ".cjs", ".mjs"), "javascript"),
 }
-FORMATS = ("itf", "itf-py", "shiviz", "mermaid", "dot", "svg", "pdf", "png", "tikz", "python", "javascript", "tla")
+FORMATS = ("itf", "shiviz", "mermaid", "dot", "svg", "pdf", "png", "tikz", "python", "javascript", "tla")
 
 
 @click.command()
@@ -66,7 +66,7 @@ def draw(file: Path, output: str, no_heading: bool, **hints: str | None) -> None
 def _choose_kind(format: str | None) -> kinds.Kind:
     if format in ("svg", "pdf", "png"):
         return kinds.DRAWING
-    return kinds.ITF if format in ("itf", "itf-py") else kinds.SOURCE
+    return kinds.ITF if format == "itf" else kinds.SOURCE
 
 
 def _write_figure(trace: Trace | TlaTrace, format: str, output: str, heading: bool = True) -> None:
@@ -115,12 +115,11 @@ def export(
 
     \b
     itf      .json  Informal Trace Format; `precede trace import` reads it back
-    itf-py          the same, with field names that the library itf-py accepts
     shiviz   .log   a log with vector clocks, for ShiViz's default expression
     mermaid  .mmd   a sequence diagram
     dot      .dot   a graph, for Graphviz
     svg      .svg   as `precede trace draw`; also pdf, png and tikz (.tex)
-    python   .py    a replay of the run; for replicas or your property, a test
+    python   .py    a test that fails until the model or replica is repaired
     javascript .js  that test for a replica in JavaScript; also .cjs and .mjs
     tla      .tla   a module that TLC follows, and beside it all that TLC needs
     """
@@ -133,7 +132,7 @@ def export(
         reject_options("--to python or --to javascript: the other formats hold only the recorded run", "model")
     if format != "python" or not isinstance(trace, Trace) or trace.is_of_replicas:
         reject_options("--to python and a run of a model", "property")
-    if format in ("itf", "itf-py"):
+    if format == "itf":
         reject_options("a format that draws messages: ITF holds only the states", *hints)
     if is_code and isinstance(trace, Trace) and trace.is_of_replicas:
         _write_bug_test(trace, format, output, model)
@@ -149,7 +148,6 @@ def _write_text_format(
     trace: Trace | TlaTrace, format: str, output: str, model: str | None, property: str | None
 ) -> None:
     from precede.checker.output import interchange
-    from precede.checker.output.interchange.itf_names import loads_in_itf_py
     from precede.checker.output.interchange.tla import read_needed_modules
 
     name = "Trace" if output == STDOUT else Path(output).stem
@@ -166,10 +164,8 @@ def _write_text_format(
             modules = read_needed_modules(trace.model)
             texts = {Path(output).with_name(file): module for file, module in modules.items()} | texts
         write_outputs(Output("-o", file, _choose_kind(format), each.encode()) for file, each in texts.items())
-    if reason := interchange.explain_lost_violation(trace, files, model, property):
+    if reason := interchange.explain_lost_violation(trace, files):
         click.echo(f"precede: this export does not check the violated property: {reason}", err=True)
-    if format == "itf" and not loads_in_itf_py(text):
-        click.echo("precede: itf-py would refuse or misread a field of this run; for it, give --to itf-py", err=True)
 
 
 def _write_bug_test(trace: Trace, language: str | None, output: str, model: str | None) -> None:

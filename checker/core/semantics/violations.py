@@ -117,9 +117,10 @@ class LoopMonitor:
         """Return whether the run is back at the loop start, after a weakly fair loop that violates the property."""
         # A timer that only the bound has stopped would fire in a fair run.
         is_fair = self._always_enabled <= self._executed and not run.stopped_timers()
-        return run.global_state() == self._start_state and self._is_violated_throughout(run) and is_fair
+        return run.global_state() == self._start_state and self.is_violated_throughout(run) and is_fair
 
-    def _is_violated_throughout(self, run: Run) -> bool:
+    def is_violated_throughout(self, run: Run) -> bool:
+        """Return whether no observed step has met the property."""
         return bool(self.refused if self._record is SEND_PROGRESS else find_violation(run, self._record))
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, fields, replace
-from random import Random
+from itertools import islice
 from typing import Any, NamedTuple
 
 from precede.checker.support.answer_limit import DEFAULT_ANSWER_LIMIT, get_answer_limit
@@ -44,13 +44,12 @@ from ..semantics.monitor import Monitor
 from ..semantics.violations import DELIVERY_STEP_PROPERTIES, LoopMonitor, is_violated_in_state
 from .data import Trace
 from .recorder import record_step
+from .regression import MAX_FURTHER_STEPS, choose_further_events
 from .step_differences import describe_state_difference, describe_step_difference
 from .text import pluralize
 from .values import Value, encode, is_same_value, printable
 
 _BUILT_IN_NAME = re.compile(r"([a-z0-9-]+)(@[a-z-]+)?")
-MAX_FURTHER_STEPS = 2_000
-"""A repaired model gets this many steps after those of the trace to deliver its messages."""
 
 
 class Ending(NamedTuple):
@@ -176,17 +175,13 @@ def replay(
 def _continue_run(run: Run) -> Ending | None:
     """Take fair steps, without further sends or faults. Return None once all messages are rightly delivered."""
     checked = select_properties((), run.calls.model, faulty=any(run.bounds.faults))
-    random = Random(0)
-    for _ in range(MAX_FURTHER_STEPS):
+    for event in islice(choose_further_events(run), MAX_FURTHER_STEPS):
         if not run.undelivered():
-            return None
-        events: list[Event] = [*run.enabled_receives(), *run.forced_internals(), *run.enabled_joints()]
-        if not events:
             break
-        wrong = run.apply(random.choice(events)).wrong
+        wrong = run.apply(event).wrong
         if name := next((name for name in DELIVERY_STEP_PROPERTIES if name in wrong and name in checked), None):
             return Ending(name, f"if the run goes on, it violates {name}")
-    if DELIVERY.name not in checked:
+    if DELIVERY.name not in checked or not run.undelivered():
         return None
     if run.moves():
         return Ending(None, "a message is still undelivered after further steps; run `precede check` again")

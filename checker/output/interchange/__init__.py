@@ -3,9 +3,9 @@
 A trace is a recorded run: a `Trace` of a Python model or a program, or a `TlaTrace` of a TLA+ specification alone.
 `export` picks the module for a format:
 
-- `itf`: the Informal Trace Format of Apalache and Quint, and `itf_names`: its field names for `itf-py`;
+- `itf`: the Informal Trace Format of Apalache and Quint;
 - `shiviz`, `mermaid` and `dot`: diagrams;
-- `python` and `tla`: a script, or a module for the model checker TLC, that replays the run;
+- `python` and `tla`: a test, or a module for the model checker TLC, that replays the run;
 - `bug_report`: a test for a run of *replicas*, the instances of a CRDT library;
 - `tla_traces`: converts a `TlaTrace` for these.
 
@@ -20,7 +20,7 @@ from precede.checker.tlc.traces.tla_trace import TlaTrace
 from .dot import to_dot
 from .itf import to_itf
 from .mermaid import to_mermaid
-from .python import explain_missing_assertion, to_python
+from .python import to_python
 from .shiviz import to_shiviz
 from .tla import explain_missing_invariant, to_tla
 from .tla_traces import states_to_itf, to_message_trace
@@ -29,7 +29,6 @@ __all__ = ["FORMATS", "export"]
 
 FORMATS = {
     "itf": ".itf.json",
-    "itf-py": ".itf.json",
     "shiviz": ".log",
     "mermaid": ".mmd",
     "dot": ".dot",
@@ -48,9 +47,8 @@ def export(
 
     `name` is the TLA+ module's name, and `model` and `property` name the user's own. Raises UsageError.
     """
-    if format in ("itf", "itf-py"):
-        for_itf_py = format == "itf-py"
-        text = states_to_itf(trace, for_itf_py) if isinstance(trace, TlaTrace) else to_itf(trace, for_itf_py)
+    if format == "itf":
+        text = states_to_itf(trace) if isinstance(trace, TlaTrace) else to_itf(trace)
         return {FORMATS[format]: text}
     if isinstance(trace, TlaTrace):
         if format in ("python", "javascript", "tla"):
@@ -71,12 +69,8 @@ def export(
     return {FORMATS[format]: exporters[format](trace)}
 
 
-def explain_lost_violation(
-    trace: Trace | TlaTrace, files: dict[str, str], model: str | None, property: str | None
-) -> str | None:
-    """Return why the exported `files` will not show the violation when run; None if they will, or only draw."""
-    if isinstance(trace, TlaTrace) or trace.violation is None or trace.is_of_replicas:
+def explain_lost_violation(trace: Trace | TlaTrace, files: dict[str, str]) -> str | None:
+    """Return why TLC will not show the violation in the exported `files`; None if it will, or they are not for TLC."""
+    if isinstance(trace, TlaTrace) or trace.violation is None or ".tla" not in files:
         return None
-    if ".tla" in files:
-        return explain_missing_invariant(trace, has_specification=".cfg" in files)
-    return explain_missing_assertion(trace, model, property) if ".py" in files else None
+    return explain_missing_invariant(trace, has_specification=".cfg" in files)

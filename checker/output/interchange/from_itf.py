@@ -10,7 +10,11 @@ wrote, `#meta.precede` names the model and the bounds, and each state has the `e
 from __future__ import annotations
 
 import json
+import re
+from collections.abc import Collection
+from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -28,8 +32,8 @@ from precede.checker.support.formats import TRACE
 from precede.checker.tlc.common.values import Function, Value, function
 from precede.checker.tlc.common.values import record as tla_record
 from precede.checker.tlc.cross_check.state_mappings import TlaState
-from .itf import PARAMETERS, RENAMED_MARK, encode_process_states
-from .itf_names import rename_fields
+from .itf import PARAMETERS, encode_process_states
+from .itf_names import ORIGINAL_NAMES, Naming, choose_names
 from .itf_types import infer_type
 from .states import global_states
 
@@ -60,7 +64,21 @@ def read_itf(path: Path) -> dict[str, Any]:
 def is_precede_itf(itf: dict[str, Any]) -> bool:
     """Return whether precede wrote this ITF file."""
     meta = itf.get("#meta")
-    return isinstance(meta, dict) and isinstance(meta.get("precede"), dict)
+    return isinstance(meta, dict) and "precede" in meta
+
+
+def read_meta_object(itf: dict[str, Any], field: str) -> dict[str, Any]:
+    """Return the object in a field of `#meta`, or an empty one. It is JSON text there, or up to 0.15 the object itself.
+
+    Raises EnvironmentProblem.
+    """
+    meta = itf.get("#meta")
+    value = meta.get(field, {}) if isinstance(meta, dict) else {}
+    with suppress(ValueError, RecursionError):
+        value = json.loads(value) if isinstance(value, str) else value
+    if not isinstance(value, dict):
+        raise EnvironmentProblem(f"not an ITF trace of precede: #meta.{field} holds no JSON object")
+    return value
 
 
 def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Trace:
@@ -84,7 +102,7 @@ def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Tra
             schedule, stated.explanation, stated.process, stated.message, stated.before, stated.loop
         )
     # Older files lack the names of classes, and so must the replay.
-    has_class_names = RENAMED_MARK in itf["#meta"] or '"class": ' in json.dumps(itf["states"])
+    has_class_names = re.search(r'"class_*": ', json.dumps(itf["states"]))
     trace = record_trace(
         calls, metadata.bounds, schedule, property=stated.property if stated else None,
         witness=counterexample, scenario=start_run(metadata, calls).scenario, source=metadata.source,
@@ -101,7 +119,7 @@ def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Tra
 
 def _parse_metadata(itf: dict[str, Any]) -> Trace:
     """Return the run's parameters from `#meta`, as a trace without steps."""
-    parameters = itf["#meta"]["precede"]
+    parameters = read_meta_object(itf, "precede")
     fields = {field: parameters[field] for field in PARAMETERS if field in parameters}
     violation, bounds = fields.get("violation"), fields.get("bounds")
     processes = bounds.get("processes") if isinstance(bounds, dict) else None
@@ -142,12 +160,11 @@ def _parse_event(state: dict[str, Any], where: str, processes: int) -> Event:
 def _check_states(trace: Trace, itf: dict[str, Any]) -> None:
     """Raise EnvironmentProblem if the file's states differ from those of the replayed trace."""
     states = [encode_process_states(state) for state in global_states(trace)]
-    if RENAMED_MARK in itf["#meta"]:
-        states = rename_fields(states)
     if "varTypes" in itf["#meta"]:  # older versions wrote values without types
         _, states = infer_type(states)
     for number, (expected, written) in enumerate(zip(states, itf["states"], strict=True)):
-        if _parse_value(written.get("states")) != _parse_value(expected):
+        # Up to 0.15, fields kept their names.
+        if _parse_value(written.get("states"), choose_names) != _parse_value(expected, choose_names):
             raise EnvironmentProblem(f"state {number} of the ITF trace is not that of the model after the same steps")
 
 
@@ -159,21 +176,27 @@ def parse_spec_states(itf: dict[str, Any]) -> tuple[list[TlaState], int | None]:
     loop = itf.get("loop")
     if not _is_absent_or_in(loop, range(len(itf["states"]))):
         raise EnvironmentProblem("the loop of the ITF trace does not name one of its states")
-    return [_parse_variables(state) for state in itf["states"]], loop
+    originals = read_meta_object(itf, ORIGINAL_NAMES)
+
+    def restore_names(fields: Collection[str]) -> list[str]:
+        return [str(originals.get(field, field)) for field in fields]
+
+    return [_parse_variables(state, restore_names) for state in itf["states"]], loop
 
 
-def _parse_variables(state: dict[str, Any]) -> TlaState:
-    return {name: _parse_value(value) for name, value in state.items() if not name.startswith("#")}
+def _parse_variables(state: dict[str, Any], naming: Naming) -> TlaState:
+    return {name: _parse_value(value, naming) for name, value in state.items() if not name.startswith("#")}
 
 
-def _parse_value(raw: Any, depth: int = 0) -> Value:
+def _parse_value(raw: Any, naming: Naming = list, depth: int = 0) -> Value:
     """Convert an ITF value to a TLA+ value. An unserialisable value becomes its string."""
     if depth > MAX_DEPTH:
         raise EnvironmentProblem("a value of the ITF trace is nested too deeply")
     if isinstance(raw, bool | int | str):
         return raw
+    parse = partial(_parse_value, naming=naming, depth=depth + 1)
     if isinstance(raw, list):
-        return tuple(_parse_value(part, depth + 1) for part in raw)
+        return tuple(map(parse, raw))
     if not isinstance(raw, dict):
         raise EnvironmentProblem(f"{raw!r} is not a valid ITF value"[:200])
     try:
@@ -182,11 +205,11 @@ def _parse_value(raw: Any, depth: int = 0) -> Value:
         if "#unserializable" in raw:
             return str(raw["#unserializable"])
         if "#tup" in raw:
-            return tuple(_parse_value(part, depth + 1) for part in raw["#tup"])
+            return tuple(map(parse, raw["#tup"]))
         if "#set" in raw:
-            return frozenset(_parse_value(part, depth + 1) for part in raw["#set"])
+            return frozenset(map(parse, raw["#set"]))
         if "#map" in raw:
-            return function((_parse_value(key, depth + 1), _parse_value(item, depth + 1)) for key, item in raw["#map"])
+            return function((parse(key), parse(item)) for key, item in raw["#map"])
     except (TypeError, ValueError):
         raise EnvironmentProblem(f"{json.dumps(raw)[:100]} is not a valid ITF value") from None
-    return tla_record(**{name: _parse_value(part, depth + 1) for name, part in raw.items()})
+    return tla_record(**dict(zip(naming(raw), map(parse, raw.values()), strict=True)))

@@ -3,7 +3,8 @@
 The variables are `action` (the last step), `event` (the same as a struct), `transmits` and `delivers` (that step's
 packets and deliveries), `states` (per process), `waiting` (packets that their receivers refuse for now) and `held`
 (messages received but not delivered). Runs of at most `MAX_STEPS_CUMULATIVE` steps also have `transit` and `delivered`,
-which would make longer files grow quadratically. `#meta` holds the parameters that `from_itf` needs to replay the run.
+which would make longer files grow quadratically. `#meta` holds the parameters that `from_itf` needs to replay the run,
+as JSON text, since `itf-rs` takes only strings there.
 """
 
 from __future__ import annotations
@@ -27,20 +28,16 @@ CUMULATIVE = ("transit", "delivered")
 MAX_STEPS_CUMULATIVE = 300
 PARAMETERS = ("tool", "source", "model", "title", "readings", "settings", "bounds", "scenario", "violation")
 """The fields of a trace file that are copied unchanged into `#meta.precede`."""
-RENAMED_MARK = "precedeRenamedFields"
-"""The field of `#meta` which tells `from_itf` that the export was for `itf-py`."""
 EXAMPLES = {variable: [{"#set": [{"#tup": ["1.1", 1]}]}] for variable in ("delivers", "held", "delivered")}
 EXAMPLES["waiting"] = [{"#set": [{"#tup": ["1.1", 1, 1]}]}]
 """Values that give these variables their types in runs where they stay empty."""
 
 
-def to_itf(trace: Trace, for_itf_py: bool = False) -> str:
-    """Return the trace as the contents of an ITF file; `for_itf_py` renames the fields that this reader refuses."""
+def to_itf(trace: Trace) -> str:
+    """Return the trace as the contents of an ITF file."""
     document = trace_to_json(trace)
     is_short = len(trace.steps) <= MAX_STEPS_CUMULATIVE
-    states = [_encode_state(state, is_short) for state in global_states(trace)]
-    if for_itf_py:
-        states = rename_fields(states)
+    states = [rename_fields(_encode_state(state, is_short)) for state in global_states(trace)]
     types = {}
     for variable in (*VARIABLES, *(CUMULATIVE if is_short else ())):
         types[variable], values = infer_type([row[variable] for row in states] + EXAMPLES.get(variable, []))
@@ -52,13 +49,16 @@ def to_itf(trace: Trace, for_itf_py: bool = False) -> str:
         source=trace.source,
         description=f"{trace.title} ({trace.model})" + (f": {trace.property_label} is violated" if is_renamed else ""),
         varTypes=types,
-        precede={field: document[field] for field in PARAMETERS},
+        precede=json.dumps({field: document[field] for field in PARAMETERS}),
     )
-    if for_itf_py:
-        meta[RENAMED_MARK] = True
-    head: dict[str, Any] = {"#meta": meta, "vars": list(types)}
-    if trace.loop is not None:
-        head["loop"] = trace.loop
+    return format_itf(meta, states, trace.loop)
+
+
+def format_itf(meta: dict[str, Any], states: list[dict[str, Any]], loop: int | None) -> str:
+    """Return the text of an ITF file. `loop` is the index of the state to which the run returns, if it does."""
+    head: dict[str, Any] = {"#meta": meta, "vars": [name for name in states[0] if name != "#meta"]}
+    if loop is not None:
+        head["loop"] = loop
     # Write each state on one line, inside the object of the head.
     open_head = json.dumps(head, indent=1).removesuffix("\n}")
     state_lines = ",\n  ".join(map(json.dumps, states))

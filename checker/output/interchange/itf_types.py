@@ -29,6 +29,8 @@ def infer_type(values: Sequence[Any]) -> TypedValues:
         return "Bool", list(values)
     if shape == "Str":
         return "Str", [value if isinstance(value, str) else value.get("#unserializable", "") for value in values]
+    if shape == "Seq":
+        return _type_sequences(values)
     if shape == "#set":
         member, sets = _type_members([value["#set"] for value in values])
         return f"Set({member})", [{"#set": members} for members in sets]
@@ -43,6 +45,8 @@ def _shape(value: Any) -> Hashable:
     """Return the outermost type of an ITF value: a scalar type, a collection's tag, or a struct's field names."""
     if isinstance(value, int):
         return "Bool" if isinstance(value, bool) else "Int"
+    if isinstance(value, list):
+        return "Seq"
     if isinstance(value, str) or not value or "#unserializable" in value:
         return "Str"
     if "#bigint" in value:
@@ -79,10 +83,10 @@ def _type_tuples(tuples: Sequence[Sequence[Any]]) -> TypedValues:
 
 
 def _type_structs(fields: dict[str, TypedValues]) -> TypedValues:
-    """Type structs in square-bracket notation, the only one that Apalache's ITF reader accepts."""
+    """Type structs in braces, the only notation that the ITF reader of Apalache accepts from 0.52 on."""
     rows = zip(*(values for _, values in fields.values()), strict=True)
     types = ", ".join(f"{name}: {type}" for name, (type, _) in fields.items())
-    return f"[{types}]", [dict(zip(fields, row, strict=True)) for row in rows]
+    return f"{{{types}}}", [dict(zip(fields, row, strict=True)) for row in rows]
 
 
 def _type_mixed(values: Sequence[Any], shapes: Sequence[Hashable]) -> TypedValues:

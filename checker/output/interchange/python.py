@@ -1,19 +1,13 @@
-"""Export a trace as a short Python script that replays the run.
-
-For a built-in property, the script asserts that the violation still occurs. For a user's property it is a test, which
-asserts the property: it fails until the model is repaired.
-
-The script uses precede's interpreter, `Run`, in which `run.undelivered() and not run.moves()` is a deadlock.
-"""
+"""Export a trace as a Python test, which replays the run and fails until the model is repaired."""
 
 from __future__ import annotations
 
 from pathlib import Path
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.property_records import DELIVERY, RECORDS
+from precede.checker.core.external import NO_FAILURE
+from precede.checker.core.property_records import RECORDS
 from precede.checker.core.result import Event, FaultEvent, ReceiveEvent, SendEvent
-from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import printable
 from precede.checker.papers.properties import CLAIMS
@@ -33,67 +27,28 @@ from precede.scripting import (
 )
 {more}
 bounds = {bounds}
-model = load_model({model!r}, {readings!r}, {settings!r})
-run = Run(ModelCalls(model, bounds), bounds{scenario})
 schedule = [
 {schedule}
 ]
-'''
-_IMPORTS = ("Bounds", "ModelCalls", "Monitor", "Run", "describe", "load_model", "select_properties")
-
-# `wrong` collects the properties that have been violated so far.
-_REPLAY = """
-monitor = Monitor(select_properties({monitored!r}, model.model, {model!r}))
-wrong = set(monitor.wrong_at_start(run))
-for number, event in enumerate(schedule, 1):
-    before = dict(run.locals)
-    taken = run.apply(event)
-    wrong |= monitor.wrong_after(run, before, taken)
-    print(number, describe(event, taken.message, taken.called), "| delivers", [m[:2] for m in taken.delivered])
-{stuck}for process, state in run.states.items():
-    print("process", process, format_record(encode(state)))
-"""
-_REPLAY_IMPORTS = ("encode", "format_record")
-
-_TEST = '''MAX_FURTHER_STEPS = 1000
 
 
-def list_events(run):
-    """Yield the recorded events, and then those that end the run: a repaired model may need other or more steps."""
-    yield from schedule
-    for _ in range(MAX_FURTHER_STEPS):
-        events = (*run.enabled_receives(), *run.forced_internals(), *run.enabled_joints())
-        if not events:
-            return
-        yield events[0]
-
-
-def test_property():
-    name = {property!r}
-    monitor = Monitor(select_properties([name], model.model, {model!r}))
-    assert not monitor.wrong_at_start(run), f"{{name}} is violated at the start"
-    for event in list_events(run):
-        before = dict(run.locals)
-        try:
-            taken = run.apply(event)
-        except ImpossibleStep as error:
-            print("skipped:", error)
-            continue
-        print(describe(event, taken.message, taken.called), "| delivers", [m[:2] for m in taken.delivered])
-        assert not monitor.wrong_after(run, before, taken), f"{{name}} is violated"
-    assert monitor.evaluated, f"{{name}} was never evaluated in this run"
+def test_run():
+    model = load_model({model}, {readings!r}, {settings!r})
+    run = Run(ModelCalls(model, bounds), bounds{scenario})
+    assert_holds(run, schedule, {property}{loop})
 
 
 if __name__ == "__main__":
-    test_property()
+    test_run()
 '''
-_TEST_IMPORTS = ("ImpossibleStep",)
+_IMPORTS = ("Bounds", "ModelCalls", "Run", "assert_holds", "load_model")
 
 
 def to_python(trace: Trace, model: str | None = None, property: str | None = None) -> str:
-    """Return the script. `property` names the user's violated property, unless that is in the model's file.
+    """Return the test. `property` names the user's violated property, unless that is in the model's file.
 
-    Raises UsageError for a program's trace, or a user's model not named in `model`.
+    Raises UsageError for a program's trace, for a user's model or property that is not named, and for a failure whose
+    step is not recorded.
     """
     if trace.program:
         raise UsageError("the trace is of a program: `precede trace replay FILE --program COMMAND` replays it")
@@ -101,82 +56,75 @@ def to_python(trace: Trace, model: str | None = None, property: str | None = Non
     base, _, wrapper = trace.model.partition("@")
     if model is None and (base not in CATALOG or (wrapper and wrapper not in WRAPPERS)):
         raise UsageError(
-            f"the trace is of {printable(trace.model)[:200]!r}, which is not a built-in model; the script would "
+            f"the trace is of {printable(trace.model)[:200]!r}, which is not a built-in model; the test would "
             "execute it, so name it yourself: --model path/to/file.py:Class"
         )
     about_violation = ""
     if violation := trace.violation:
         about_violation = f". {_docstring_safe(violation.property)}: {_docstring_safe(violation.explanation)}"
-    tested = _find_user_property(trace, model, property)
-    imports = {*_IMPORTS, *(_TEST_IMPORTS if tested else _REPLAY_IMPORTS)}
-    imports |= {type(event).__name__ for event in trace.schedule}
+    tested = _choose_property(trace, model, property)
+    schedule = _list_events(trace)
+    imports = {*_IMPORTS, *(type(event).__name__ for event in schedule)}
     if trace.scenario:
         imports.add("parse_scenario")
-    text = _TEMPLATE.format(
+    if any(map(_is_file, (model, tested))):
+        imports.add("locate")
+    return _TEMPLATE.format(
         title=_docstring_safe(trace.title or trace.model),
         steps=f"{len(trace.steps)} steps, found by {_docstring_safe(trace.source)}",
         violation=about_violation,
         imports="\n".join(f"    {name}," for name in sorted(imports)),
         more=_scenario_source(trace),
         bounds=_bounds_source(trace.bounds),
-        model=model or trace.model,
+        model=_reference_source(model or trace.model),
         readings=reading_arguments(trace),
         settings=setting_arguments(trace),
         scenario=", scenario" if trace.scenario else "",
-        schedule="\n".join(f"    {_event_source(event)}," for event in trace.schedule),
+        schedule="\n".join(f"    {_event_source(event)}," for event in schedule),
+        property=_reference_source(tested),
+        loop="" if trace.loop is None else f", loop={trace.loop}",
     )
-    if tested:
-        return text + _TEST.format(property=tested, model=model or trace.model)
-    monitored = list(dict.fromkeys([*DELIVERY_STEP_PROPERTIES, *_monitored_properties(trace)]))
-    text += _REPLAY.format(stuck=_deadlock_assertion(trace), monitored=monitored, model=model or trace.model)
-    return text + _final_assertions(trace)
 
 
-def explain_missing_assertion(trace: Trace, model: str | None, property: str | None) -> str | None:
-    """Return why the script of `to_python` asserts nothing about the trace's violation; None if it does."""
-    if _find_user_property(trace, model, property) or _final_assertions(trace) or _deadlock_assertion(trace):
-        return None
-    if trace.loop is not None:
-        return "the violation is an infinite run"
-    if trace.failing_step:
-        return "the script ends before the step in which the model fails"
-    return "a trace must not decide which file is run, so name the property yourself: --property FILE.py:FUNCTION"
-
-
-def _find_user_property(trace: Trace, model: str | None, property: str | None) -> str | None:
+def _choose_property(trace: Trace, model: str | None, property: str | None) -> str | None:
     """Return the property to test. The trace's own word counts only for the file that the user has named as `model`."""
-    if property is not None:
-        if trace.violation is None or trace.violation.property in (*RECORDS, *CLAIMS):
+    name = trace.violation.property if trace.violation and not trace.failing_step else None
+    if name is None or name in (*RECORDS, *CLAIMS):
+        if property is not None:
             raise UsageError("--property: this run violates no property of your own")
+        return name
+    if property is not None:
         if not split_file_reference(property):
             raise UsageError(f"--property {property}: give it as path/to/file.py:function")
         return property
-    violated = split_file_reference(trace.violation.property) if trace.violation else None
-    named, recorded = split_file_reference(model or ""), split_file_reference(trace.model)
+    if name == NO_FAILURE:
+        raise UsageError(
+            "the error is not raised in a step; if it is in your property, give --property FILE.py:FUNCTION"
+        )
+    violated, named, recorded = map(split_file_reference, (name, model or "", trace.model))
     if violated and named and Path(violated[0]) in (Path(named[0]), recorded and Path(recorded[0])):
         return f"{named[0]}:{violated[1]}"
-    return None
+    raise UsageError(
+        f"the run violates your property {printable(name)[:200]!r}; the test would execute it, so name it yourself: "
+        "--property FILE.py:FUNCTION"
+    )
 
 
-def _monitored_properties(trace: Trace) -> list[str]:
-    """Return the violated property if the script monitors it after each step. This excludes infinite runs, a user's
-    property, and a failure in the step after the last."""
-    property = trace.violation.property if trace.violation else None
-    built_in = {*RECORDS, *CLAIMS} - {DELIVERY.name}  # the script asserts that one itself
-    return [property] if trace.loop is None and not trace.failing_step and property in built_in else []
+def _list_events(trace: Trace) -> tuple[Event, ...]:
+    """Return the recorded events, and the one in which the model fails."""
+    if trace.failing_step is None:
+        return trace.schedule
+    if trace.failing_step.event is None:
+        raise UsageError("this old trace lacks the step in which the model fails; write it again with `precede check`")
+    return (*trace.schedule, trace.failing_step.event)
 
 
-def _deadlock_assertion(trace: Trace) -> str:
-    """Return the loop's assertion for a deadlock that occurs before the end of the run, if any."""
-    if trace.violation is None or trace.violation.property != DELIVERY.name or trace.violation.step is None:
-        return ""
-    return f"    assert number != {trace.violation.step} or (run.undelivered() and not run.moves())\n"
+def _is_file(reference: str | None) -> bool:
+    return split_file_reference(reference or "") is not None
 
 
-def _final_assertions(trace: Trace) -> str:
-    if trace.violation is not None and trace.violation.property == DELIVERY.name and trace.loop is None:
-        return "assert run.undelivered() and not run.moves()\n" if trace.violation.step is None else ""
-    return "".join(f"assert {property!r} in wrong\n" for property in _monitored_properties(trace))
+def _reference_source(reference: str | None) -> str:
+    return f"locate({reference!r}, __file__)" if _is_file(reference) else repr(reference)
 
 
 def _scenario_source(trace: Trace) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 from collections import Counter
+from collections.abc import Collection
 from dataclasses import replace
 from typing import Any
 
@@ -25,21 +26,39 @@ from precede.checker.tlc.traces.messages import Messages, explain_no_diagram, fi
 from precede.checker.tlc.traces.tla_trace import TlaTrace
 from precede.checker.tlc.traces.trace_text import summarize
 from precede.models import Message
-from .itf_names import rename_fields
+from .itf import format_itf
+from .itf_names import ORIGINAL_NAMES, choose_names, rename_fields
+from .itf_types import infer_type
 
 
-def states_to_itf(trace: TlaTrace, for_itf_py: bool = False) -> str:
-    """Return the run as an ITF file without types. A model value becomes a string. `for_itf_py` is as in `to_itf`."""
-    names = ["", *(action.name for action in trace.actions)]
-    states = [
-        {"#meta": {"index": index, "action": names[index]}} | {name: _to_itf(value) for name, value in state.items()}
-        for index, state in enumerate(trace.states)
-    ]
-    if for_itf_py:
-        states = rename_fields(states)
-    meta = {"source": f"{trace.module}.tla", "description": trace.explanation}
-    loop = {} if trace.loop is None else {"loop": trace.loop}
-    return json.dumps({"#meta": meta, "vars": list(trace.states[0]), "states": states, **loop}, indent=1) + "\n"
+def states_to_itf(trace: TlaTrace) -> str:
+    """Return the run as an ITF file. A model value becomes a string.
+
+    TLA+ has no types, so a variable gets one only if all its values fit it as they are.
+    """
+    originals: dict[str, str] = {}
+
+    def choose_and_record(fields: Collection[str]) -> list[str]:
+        names = choose_names(fields)
+        for name, field in zip(names, fields, strict=True):
+            if name == field or name not in originals:  # a name that the specification uses itself stays its own
+                originals[name] = field
+        return names
+
+    actions = ["", *(action.name for action in trace.actions)]
+    states = []
+    for index, state in enumerate(trace.states):
+        values = {name: rename_fields(_to_itf(value), choose_and_record) for name, value in state.items()}
+        states.append({"#meta": {"index": index, "action": actions[index]}} | values)
+    types = {}
+    for variable in trace.states[0]:
+        column = [state[variable] for state in states if variable in state]
+        type, adapted = infer_type(column)
+        if adapted == column:
+            types[variable] = type
+    renamed = {name: field for name, field in originals.items() if name != field}
+    meta = {"source": f"{trace.module}.tla", "description": trace.explanation, "format": "ITF", "varTypes": types}
+    return format_itf(meta | {ORIGINAL_NAMES: json.dumps(renamed)}, states, trace.loop)
 
 
 def _to_itf(value: Value) -> Any:
@@ -48,7 +67,9 @@ def _to_itf(value: Value) -> Any:
     if isinstance(value, int):
         return {"#bigint": str(value)}
     if isinstance(value, tuple):
-        return [_to_itf(part) for part in value]
+        parts = [_to_itf(part) for part in value]
+        is_sequence = len(set(map(type, value))) <= 1
+        return parts if is_sequence else {"#tup": parts}
     if isinstance(value, frozenset):
         return {"#set": [_to_itf(part) for part in sorted(value, key=lambda part: natural_order(format_value(part)))]}
     if is_record(value):

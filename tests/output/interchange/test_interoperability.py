@@ -33,6 +33,8 @@ def test_outputs_of_tlc_are_imported_in_every_encoding(capsys, tmp_path, name, e
 def test_itf_has_a_type_for_each_variable_and_no_bare_number(kind):
     found, numbers = json.loads(to_itf(sample_trace(kind))), []
     assert list(found["#meta"]["varTypes"]) == found["vars"]
+    assert all(isinstance(value, str) for field, value in found["#meta"].items() if field != "varTypes")  # for itf-rs
+    assert found["#meta"]["varTypes"]["event"].startswith("{kind: Str, ")  # for Apalache
     assert found["#meta"]["varTypes"]["held"] == "Set(<<Str, Int>>)"
     json.loads(
         json.dumps([state[name] for state in found["states"] for name in found["vars"]]), parse_int=numbers.append
@@ -43,8 +45,8 @@ def test_itf_has_a_type_for_each_variable_and_no_bare_number(kind):
 def test_values_of_different_shapes_get_one_type():
     one = {"#bigint": "1"}
     assert infer_type([{"#tup": []}, {"#tup": [1]}]) == ("Seq(Int)", [[], [one]])
-    assert infer_type(["none", {"a": True}]) == ("Seq([a: Bool])", [[], [{"a": True}]])
-    assert infer_type([1, "x"])[0] == "[case1: Seq(Int), case2: Seq(Str)]"
+    assert infer_type(["none", {"a": True}]) == ("Seq({a: Bool})", [[], [{"a": True}]])
+    assert infer_type([1, "x"])[0] == "{case1: Seq(Int), case2: Seq(Str)}"
     assert infer_type([{"#map": []}, {"#map": [[1, {"#set": ["x"]}]]}])[0] == "(Int -> Set(Str))"
 
 

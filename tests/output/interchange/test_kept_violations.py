@@ -23,6 +23,7 @@ from tests.common.support.java import needs_java
 
 pytestmark = pytest.mark.slow
 REFUTATIONS = Path(__file__).parents[3] / "proofs" / "refutations"
+RELEASED = Path(__file__).parents[2] / "released" / "0.15-a2890072" / "exported"
 LOST = "this export does not check the violated property"
 
 
@@ -39,8 +40,8 @@ def test_the_python_test_fails_the_users_property_until_the_repair(board, capsys
     check("board.py", sends=2, property=f"{file}:same_title", trace="run.json")
     export = ["trace", "export", "run.json", "-o", "test_run.py", "--model", "board.py"]
     if file != "board.py":  # a trace alone must not make the test run another file
-        assert run(export) == 0 and "--property FILE.py:FUNCTION" in capsys.readouterr().err
-        assert "['rules.py:same_title']" not in Path("test_run.py").read_text()
+        assert run(export) == 2 and "--property FILE.py:FUNCTION" in capsys.readouterr().err
+        assert not Path("test_run.py").exists()
         export += ["--property", "rules.py:same_title"]
     assert run(export) == 0 and LOST not in capsys.readouterr().err
     with pytest.raises(AssertionError, match="same_title is violated"):
@@ -78,33 +79,19 @@ def test_a_module_of_the_user_is_not_overwritten(tmp_path, capsys):
     assert [file.read_text() for file in tmp_path.iterdir()] == ["mine"] and "RST.tla" in capsys.readouterr().err
 
 
-def test_an_itf_export_keeps_its_released_field_names(tmp_path):
+def test_an_itf_export_loads_in_itf_py_and_imports_again(tmp_path):
     trace = find_counterexample("one pass", tmp_path)
-    text = to_itf(trace)
-    assert '"class": ' in text and '"class_"' not in text  # programs read this field of released exports
-    assert trace_from_precede_itf(json.loads(text), str(tmp_path / "post.py")).steps == trace.steps
-
-
-def test_the_advised_format_loads_in_itf_py_and_imports_again(tmp_path, monkeypatch, capsys):
-    monkeypatch.chdir(tmp_path)
-    trace = find_counterexample("one pass", tmp_path)
-    write_trace(trace, Path("run.json"))
-    export = ["trace", "export", "run.json", "-o", "run.itf.json"]
-    assert run(export) == 0 and "give --to itf-py" in capsys.readouterr().err
-    with pytest.raises(ValueError, match="class"):
-        itf_py.trace_from_json(json.loads(Path("run.itf.json").read_text()))
-    assert run([*export, "--to", "itf-py"]) == 0 and not capsys.readouterr().err
-    document = json.loads(Path("run.itf.json").read_text())
+    document = json.loads(to_itf(trace))
     assert len(itf_py.trace_from_json(document).states) == len(trace.steps) + 1
     assert "class_: " in document["#meta"]["varTypes"]["states"]
-    assert trace_from_precede_itf(document, "post.py").steps == trace.steps
+    assert trace_from_precede_itf(document, str(tmp_path / "post.py")).steps == trace.steps
 
 
-def test_a_plain_export_that_itf_py_loads_gets_no_advice(tmp_path, monkeypatch, capsys):
-    monkeypatch.chdir(tmp_path)
-    check("null", sends=2, property="CausalOrder", trace="run.json")
-    assert run(["trace", "export", "run.json", "-o", "run.itf.json"]) == 0 and not capsys.readouterr().err
-    assert len(itf_py.trace_from_json(json.loads(Path("run.itf.json").read_text())).states) == 4
+@pytest.mark.parametrize("format", ["itf", "itf-py"])
+def test_both_itf_formats_of_0_15_are_imported(format):
+    document = json.loads((RELEASED / f"post.{format}.json").read_text())
+    trace = trace_from_precede_itf(document, str(RELEASED / "post.py"))
+    assert (trace.violation.property, len(trace.steps)) == ("Delivery", 4)
 
 
 def test_a_tla_run_with_the_field_from_loads_in_itf_py(tmp_path, monkeypatch):
@@ -112,15 +99,21 @@ def test_a_tla_run_with_the_field_from_loads_in_itf_py(tmp_path, monkeypatch):
     states = [{"#meta": {"index": 0}, "last": {"from": "a", "to": "b"}}]
     Path("theirs.itf.json").write_text(json.dumps({"#meta": {}, "vars": ["last"], "states": states}))
     assert run(["trace", "import", "theirs.itf.json", "-o", "run.json"]) == 0
-    assert run(["trace", "export", "run.json", "--to", "itf-py", "-o", "ours.itf.json"]) == 0
+    assert run(["trace", "export", "run.json", "-o", "ours.itf.json"]) == 0
     [state] = itf_py.trace_from_json(json.loads(Path("ours.itf.json").read_text())).states
     assert state.values["last"]._asdict() == {"from_": "a", "to": "b"}
+    assert json.loads(Path("ours.itf.json").read_text())["#meta"]["varTypes"] == {"last": "{from_: Str, to: Str}"}
+    assert run(["trace", "import", "ours.itf.json", "-o", "again.json"]) == 0
+    assert '[from |-> \\"a' in Path("again.json").read_text()
 
 
-@pytest.mark.parametrize("fields", [["from", "from_"], ["_seen", "1", "a-b", "a b", ""], ["tag", "value"], ["m²"]])
+@pytest.mark.parametrize(
+    "fields", [["from", "from_"], ["_seen", "1", "a-b", "a b", ""], ["tag", "value"], ["m²", "größe", "Set"]]
+)
 def test_itf_py_reads_a_struct_with_any_fields(fields):
     struct = rename_fields({field: number for number, field in enumerate(fields)})
     assert tuple(itf_py.value_from_json(struct)) == tuple(range(len(fields)))
+    assert all(re.fullmatch("[A-Za-z][A-Za-z0-9_]*", name) and name != "Set" for name in struct)
 
 
 def test_tikz_fits_the_line_of_an_article():

@@ -84,7 +84,8 @@ def test_a_violation_is_kept_when_the_run_continues(tmp_path):
     assert Stepper(calls, BOUNDS).state(path)["run"]["violation"]["ring"] == [4, 3]
     (tmp_path / "x.json").write_text(to_itf(trace))
     assert trace_from_precede_itf(read_itf(tmp_path / "x.json")) == trace
-    exec(to_python(trace), {})
+    with pytest.raises(AssertionError, match="CausalOrder is violated"):
+        exec(to_python(trace), {"__name__": "__main__"})
     assert "m3" not in format_scenario(trace), "what came after the violation is not needed to show it"
 
 
@@ -96,7 +97,8 @@ def test_a_deadlock_stays_the_violation_after_a_further_send():
     trace = replay_path(calls, bounds, None, path).trace
     assert (trace.violation.property, trace.violation.step) == ("Delivery", 2)
     assert replay(trace).violation == "there"
-    exec(to_python(trace), {})
+    with pytest.raises(AssertionError, match="Delivery is violated"):
+        exec(to_python(trace), {"__name__": "__main__"})
 
 
 @pytest.mark.parametrize("path", [[99], [-1], [0] * 301, [2, 0, 77]])
