@@ -23,6 +23,7 @@ from precede.checker.core.job_scope import job_scope
 from precede.checker.core.loading.model_frames import limit_model_calls
 from precede.checker.support.dependencies import explain_missing_package
 from precede.checker.support.errors import USAGE, EnvironmentProblem, ModelError, PrecedeError, Stop, UnknownReading
+from precede.checker.support.garbage_collection import JOB_THRESHOLDS
 from precede.checker.support.hooks import before_first_file, java_installers, notice_handlers
 from precede.checker.support.outputs import OutputRefused
 from precede.checker.support.progress import wrap_for_terminal
@@ -172,13 +173,6 @@ def _run_command(arguments: Sequence[str] | None) -> int:
         return _fail(f"{what}; raise an Exception, or better none", ModelError.exit_code)
 
 
-GC_THRESHOLDS = (50_000, 20, 100)
-"""Garbage collector thresholds.
-
-Our objects live long and rarely form cycles; the defaults cost a fifth of a short check.
-"""
-
-
 def main() -> None:
     """Run the console command `precede`. SIGTERM ends it as Ctrl-C does, so that no child process outlives it."""
     raise_on_termination()
@@ -189,7 +183,7 @@ def main() -> None:
         if isinstance(stream, TextIOWrapper):
             # A model's values may have characters that the terminal's encoding lacks.
             stream.reconfigure(errors="backslashreplace")
-    gc.set_threshold(*GC_THRESHOLDS)
+    gc.set_threshold(*JOB_THRESHOLDS)  # for good, so that the job need not collect at its end
     warnings.showwarning = lambda message, *_, **__: _print_notice(f"precede: {message}")
     code = run()
     report_exit_code(code)

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from precede.checker.imports.scope import Scope, job_scopes, switch_scope, user_code_lock
+from precede.checker.support.garbage_collection import JOB_THRESHOLDS, collect_garbage_rarely
 from precede.checker.support.job_caches import Jobs, around_all_jobs, around_each_job
 
 
@@ -23,7 +24,8 @@ def job_scope() -> Iterator[None]:
             _clean_up()  # work on an earlier result may have filled the caches again
             Jobs.running.add(job)
             Jobs.has_ended = False
-        yield
+        with collect_garbage_rarely(JOB_THRESHOLDS):
+            yield
     finally:
         job_scopes.reset(token)
         Jobs.running.discard(job)

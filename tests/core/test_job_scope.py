@@ -3,6 +3,7 @@
 import gc
 import importlib.util
 import sys
+import threading
 import weakref
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -20,6 +21,8 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import FULLY_CHECKED_CALLS, ModelCalls
 from precede.checker.core.model_calls.code_analysis.single_calls import remove_patch
 from precede.checker.prover.invariants.comparison.lowering import lower_constants
+from precede.checker.support.errors import PropertyError
+from precede.checker.support.garbage_collection import JOB_THRESHOLDS
 
 CLOCKS = (Path(__file__).parents[1] / "cases/imports/identity/mine.py").read_text()
 SOURCE = f"""{CLOCKS}
@@ -142,3 +145,61 @@ def test_a_module_is_freed_with_its_result(job, tmp_path):
     for _ in range(3):  # a finalizer releases further objects
         gc.collect()
     assert model() is None
+
+
+@pytest.fixture
+def thresholds():
+    """Give the collector low thresholds, as a program has them."""
+    before = gc.get_threshold()
+    gc.set_threshold(701, 11, 12)
+    yield gc.get_threshold()
+    gc.set_threshold(*before)
+
+
+def test_a_failed_job_restores_the_thresholds_of_the_collector(thresholds):
+    during = []
+    with pytest.raises(PropertyError):
+        precede.check("rst", sends=1, property=lambda state: during.append(gc.get_threshold()[0]) or 1 / 0)
+    assert (during[0], gc.get_threshold()) == (JOB_THRESHOLDS[0], thresholds)
+
+
+def test_the_last_of_overlapping_jobs_restores_the_thresholds(thresholds):
+    has_begun, may_end = threading.Event(), threading.Event()
+
+    @job_scope()
+    def run_job():
+        has_begun.set()
+        assert may_end.wait(60)
+        return gc.get_threshold()[0]
+
+    with ThreadPoolExecutor(1) as pool:
+        with job_scope():
+            later = pool.submit(run_job)
+            assert has_begun.wait(60)
+        may_end.set()
+    assert (later.result(), gc.get_threshold()) == (JOB_THRESHOLDS[0], thresholds)
+
+
+@pytest.mark.parametrize("own", [0, 10**6])
+def test_a_job_never_collects_more_often_than_the_caller(own, thresholds):
+    gc.set_threshold(own)
+    with job_scope():
+        assert gc.get_threshold()[0] == own
+
+
+def test_thresholds_that_the_caller_sets_during_a_job_stay(thresholds):
+    with job_scope():
+        gc.set_threshold(900)
+    assert gc.get_threshold()[0] == 900
+
+
+def test_a_job_frees_its_cycles(thresholds):
+    class Cycle:
+        pass
+
+    with job_scope():
+        cycle = Cycle()
+        cycle.itself, reference = cycle, weakref.ref(cycle)
+        gc.collect(0)
+        del cycle
+    assert reference() is None

@@ -23,8 +23,8 @@ from pyspark.sql import functions as F
 from precede.checker.spark.connect import is_connect
 from precede.checker.spark.session import collect_as_arrow
 from precede.checker.spark.shipping import ship
+from precede.checker.support.garbage_collection import collect_garbage_rarely
 from precede.checker.support.portable import reuse_freed_memory
-from ..readers.garbage_collection import collect_garbage_rarely
 
 SPARK_TYPES = {
     pa.string(): "string", pa.large_string(): "string", pa.binary(): "binary", pa.bool_(): "boolean",

@@ -29,13 +29,13 @@ from precede.checker.spark.remote_files import LogPath, RemoteFolder, locate, to
 from precede.checker.spark.storage import StoragePath
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import temporary_folder
+from precede.checker.support.garbage_collection import collect_garbage_rarely
 from ..distributed.datasets import concatenate
 from ..tables import EVENTS, IGNORED
 from . import csv_tables, detection, encodings, json_documents, ndjson, parquet_logs, part_files, precede_traces, shiviz
 from .detection import JSON, NDJSON, PARQUET, SAMPLE_LINES, SPANS, TRACE, LogFormat, ReadOptions
 from .fields import FIELD_NAMES, FieldLayout, FolderFields, Record, normalise_name, unknown_field_error
 from .folders import PART_NAME, FoundFile, TablePart, find_table, list_files
-from .garbage_collection import collect_garbage_rarely
 from .nested_lists import infer_nested_layout, list_known_fields
 from .process_names import ProcessNames
 from .records import Entry, build_events_table

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import json
 import shlex
 import sys
@@ -11,7 +10,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 
-from precede.checker import cli
 from precede.checker.output.course.exercises import read_exercises
 from precede.checker.support import answer_limit
 from precede.checker.support.errors import USAGE
@@ -65,7 +63,6 @@ def connect_timer(timer: object) -> None:
 terminal = Terminal({})
 sys.path.remove("")  # as for the installed command, a file such as random.py hides no module
 sys.dont_write_bytecode = True
-gc.set_threshold(*cli.GC_THRESHOLDS)
 notice_handlers.append(lambda notice: print(notice, file=sys.stderr))
 notice_handlers.append(lambda notice: terminal.show_progress(notice))  # the report appears only at the end
 warnings.showwarning = lambda message, *_, **__: print(f"precede: {message}", file=sys.stderr)

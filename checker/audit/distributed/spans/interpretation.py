@@ -16,10 +16,10 @@ from typing import NamedTuple
 import numpy as np
 import pyarrow as pa
 
+from precede.checker.support.garbage_collection import collect_garbage_rarely
 from ...arrays import is_valid
 from ...execution import Array
 from ...readers.detection import SPANS, LogFormat
-from ...readers.garbage_collection import collect_garbage_rarely
 from ...readers.sources import Log, ReadOptions, count_logs, name_span_execution, skip_if_unreadable
 from ...readers.span_files import BrokenLine, explain_missing_spans
 from ...readers.span_interpretation import ResolvedGraph, build_drafts, build_events, build_position_events
