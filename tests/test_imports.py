@@ -11,8 +11,6 @@ from pathlib import Path
 import networkx
 import pytest
 
-from precede.checker.audit.readers.encodings import COMPRESSIONS
-
 ROOT = Path(__file__).parent.parent
 CHECKER = "precede.checker."
 MODULES = {
@@ -49,16 +47,14 @@ def test_every_package_has_a_layer_in_the_contract():
 
 def test_no_dynamic_import_goes_around_the_layers():
     """Only the listed modules import dynamically. Each imports from its own package, from a lower layer, or a module
-    named by a user. `core.claims` looks up the papers' claims by name, and `audit.readers.encodings` the decompressors,
-    which a build of Python may lack."""
+    named by a user. `core.claims` looks up the papers' claims by name."""
     dynamic = re.compile(r"\b(import_module|__import__)\(")
     assert {name.removeprefix(CHECKER) for name, path in MODULES.items() if dynamic.search(path.read_text())} == {
         "precede.models.catalog", "entrance",
         "programs.injected.precede_host", "programs.injected.sitecustomize", "replicas.wrappers.runner", "core.claims",
         "replicas.wrappers.report_recorder", "benchmarks.plain_checker", "spark.shipping", "spark.worker_setup",
-        "imports.files", "audit.readers.encodings",
+        "imports.files",
     }  # fmt: skip
-    assert {module for _, module in COMPRESSIONS.values()} == {"gzip", "bz2", "lzma", "compression.zstd"}
 
 
 @pytest.mark.slow

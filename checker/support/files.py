@@ -1,8 +1,9 @@
-"""File input with size limits and encoding detection, and atomic file output."""
+"""File input with size limits, and atomic file output."""
 
 from __future__ import annotations
 
 import codecs
+import json
 import os
 import shutil
 import tempfile
@@ -23,19 +24,6 @@ def _decode_as_cp1252(error: UnicodeError) -> tuple[str, int]:
 
 
 codecs.register_error(CP1252_FALLBACK, _decode_as_cp1252)
-
-
-def detect_encoding(head: bytes) -> str:
-    """Detect the encoding from the first bytes of a file: UTF-8, or UTF-16 or UTF-32 as PowerShell writes them."""
-    if head.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
-        return "utf-32"
-    if head.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return "utf-16"
-    # Without a byte order mark, UTF-16 shows in the zero halves of the first two characters, if they are ASCII.
-    zeros = [index for index, byte in enumerate(head[:4]) if not byte]
-    if zeros == [1, 3]:
-        return "utf-16-le"
-    return "utf-16-be" if zeros == [0, 2] else "utf-8-sig"
 
 
 def read_bytes(path: Path, description: str, max_bytes: int) -> bytes:
@@ -60,9 +48,9 @@ def read_bytes(path: Path, description: str, max_bytes: int) -> bytes:
 
 
 def read_text(path: Path, description: str, max_bytes: int) -> str:
-    """Read a file like `read_bytes`, decode it using `detect_encoding`, and convert line ends to line feeds."""
+    """Read a file like `read_bytes`, as UTF-8, UTF-16 or UTF-32, and convert line ends to line feeds."""
     data = read_bytes(path, description, max_bytes)
-    return data.decode(detect_encoding(data), CP1252_FALLBACK).replace("\r\n", "\n").replace("\r", "\n")
+    return data.decode(json.detect_encoding(data), CP1252_FALLBACK).replace("\r\n", "\n").replace("\r", "\n")
 
 
 def normalize_line_ends(text: bytes) -> bytes:

@@ -278,7 +278,7 @@ def test_times_are_parsed_in_many_notations(texts):
     [
         ("[" * 40_000, "log:1: "), ("a {" * 30_000, "log:1: "), ("x" * 4_000_000, "log:1: "),
         ('[\n{"process": "a"},\n{"process" "b"}]', "log:3: not JSON"), ('[{"process": "a"},', "truncated"),
-        (gzip.compress(TRIANGLE.encode())[:-20], "truncated gzip"),
+        (gzip.compress(TRIANGLE.encode())[:-20], "truncated compressed"),
         (CLEAN_LOG + "a sends m1\nb got m1\nc got m1", "two formats explain equally many lines"),
     ],
     ids=range(7),

@@ -7,7 +7,6 @@ import lzma
 import random
 import shlex
 import shutil
-import sys
 import uuid
 from decimal import Decimal
 from pathlib import Path
@@ -179,9 +178,9 @@ def test_a_table_that_may_have_dead_files_gets_no_verdict(tmp_path, format, data
         assert f":{format}-spark" in str(refusal.value) and "order=" not in str(refusal.value)
 
 
-@pytest.mark.parametrize(("suffix", "module"), [("gz", gzip), ("bz2", bz2), ("xz", lzma)])
+@pytest.mark.parametrize(("suffix", "module"), [("gz", gzip), ("bz2", bz2), ("xz", lzma), ("zst", pa.Codec("zstd"))])
 def test_a_compressed_log_is_read_or_makes_the_audit_incomplete(tmp_path, suffix, module):
-    name, packed = f"app.log-20260201.{suffix}", module.compress(to_lines(FAULTY))
+    name, packed = f"app.log-20260201.{suffix}", bytes(module.compress(to_lines(FAULTY)))
     write(tmp_path, {"app.log": to_lines(build_rows([7, 8], 9)), name: packed})
     assert precede.audit(tmp_path, **BY_TIME).exit_code == 12
     for damaged in (packed[:-20], packed[:20] + bytes(30) + packed[50:]):
@@ -192,16 +191,14 @@ def test_a_compressed_log_is_read_or_makes_the_audit_incomplete(tmp_path, suffix
 @pytest.mark.parametrize(
     ("name", "content", "cause"),
     [
-        ("part-00001.json.zst", pa.compress(to_lines(FAULTY), "zstd", asbytes=True), "compressed with Zstandard"),
         ("part-00001.json.snappy", b"\0\0\0\x09\0\0\0\x0b", "a compression that Python cannot read"),
         ("part-00001.csv", "1770000000,4\n1770000001,6\n", "CSV without a header"),
         ("node2", bytes(range(256)), "node2"),
         ("app.log-20260201", b"\0\1\2\3" * 9, "app.log-20260201"),
     ],
-    ids=["zst", "snappy", "headerless", "any name", "binary"],
+    ids=["snappy", "headerless", "any name", "binary"],
 )
-def test_an_unread_log_makes_the_audit_incomplete(tmp_path, monkeypatch, name, content, cause):
-    monkeypatch.setitem(sys.modules, "compression.zstd", None)
+def test_an_unread_log_makes_the_audit_incomplete(tmp_path, name, content, cause):
     found = answer(write(tmp_path, {"part-00000.json": FIRST, name: content}), **BY_TIME)
     assert found.startswith("incomplete") and cause in found
 

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import codecs
 import io
+import json
 import os
 import re
 import sys
@@ -29,7 +30,7 @@ from typing import NamedTuple
 import pyarrow as pa
 
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, EnvironmentProblem, UsageError
-from precede.checker.support.files import CP1252_FALLBACK, detect_encoding
+from precede.checker.support.files import CP1252_FALLBACK
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, append_restrictions
 from ..execution import has_values
@@ -46,7 +47,7 @@ from ..output.report import (
 )
 from ..readers import detection
 from ..readers.detection import SAMPLE_LINES, SHIVIZ, SPANS, LogFormat, ReadOptions
-from ..readers.encodings import Line, LineBuffer, name_compression, split_block
+from ..readers.encodings import Line, LineBuffer, is_compressed, split_block
 from ..readers.fields import STANDARD_LAYOUT, unknown_field_error
 from ..readers.parquet_logs import PARQUET_MAGIC
 from ..readers.read_stats import ONE_PROCESS_HINT, ReadStats, suggest_sequence
@@ -148,9 +149,9 @@ def decode_lines(chunks: Iterable[bytes], name: str) -> Iterator[list[Line]]:
             head = chunk = head + chunk
             if len(head) < 4:
                 continue
-            if name_compression(head) or head.startswith(PARQUET_MAGIC):
+            if is_compressed(head) or head.startswith(PARQUET_MAGIC):
                 raise UsageError(f"{name}: --follow reads lines of text; audit compressed and Parquet files without it")
-            characters = codecs.getincrementaldecoder(detect_encoding(head))(CP1252_FALLBACK)
+            characters = codecs.getincrementaldecoder(json.detect_encoding(head))(CP1252_FALLBACK)
             decoder = io.IncrementalNewlineDecoder(characters, translate=True)
         yield list(split_block(*buffer.add(decoder.decode(chunk))))
     yield [line for block in buffer.finish() for line in split_block(*block)]

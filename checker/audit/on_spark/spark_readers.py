@@ -23,7 +23,6 @@ from precede.checker.spark.remote_files import to_pure_path
 from precede.checker.spark.same_files import guard_scan
 from precede.checker.spark.session import GLOB_CHARACTERS
 from precede.checker.support.errors import EnvironmentProblem
-from precede.checker.support.files import detect_encoding
 from ..readers import encodings, parquet_logs
 from ..readers.folders import is_hidden
 from ..readers.sources import Log
@@ -59,7 +58,7 @@ def _is_readable(log: Log) -> bool:
         return encodings.is_splittable(log.path)
     with log.path.open("rb") as file:
         is_gzip = path.suffix == ".gz" and file.peek(2).startswith(encodings.GZIP_MAGIC)
-        return is_gzip and detect_encoding(gzip.GzipFile(fileobj=file).peek(64)) == "utf-8-sig"
+        return is_gzip and encodings.is_utf8(gzip.GzipFile(fileobj=file).peek(64))
 
 
 def _absolute_path(log: Log) -> PurePath:

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-import importlib
 import io
+import json
 import re
-import zlib
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from itertools import islice
 from typing import Any
 
 from precede.checker.spark.remote_files import LogPath
-from precede.checker.support.errors import EnvironmentProblem
-from precede.checker.support.files import CP1252_FALLBACK, detect_encoding
+from precede.checker.support.errors import EnvironmentProblem, PrecedeError
+from precede.checker.support.files import CP1252_FALLBACK
 from .container_lines import HEAD_LENGTH, PartJoiner, has_container_lines
 
 BLOCK_SIZE = 8 * 2**20
@@ -26,13 +25,6 @@ MAX_GZIP_RATIO = 300
 """The largest compression ratio accepted for a file, beyond its first block."""
 MAX_READ_AHEAD = 8 * 2**10
 GZIP_MAGIC = b"\x1f\x8b"
-COMPRESSIONS = {
-    "gzip": (re.escape(GZIP_MAGIC), "gzip"),
-    "bzip2": (rb"BZh[1-9](1AY&SY|\x17rE8P\x90)", "bz2"),
-    "xz": (rb"\xfd7zXZ\0", "lzma"),
-    "Zstandard": (rb"\(\xb5/\xfd", "compression.zstd"),
-}
-"""The first bytes of each compression, and its module in Python's standard library. The last came with Python 3.14."""
 UNREAD_SUFFIXES = (".lz4", ".snappy", ".deflate")
 """Hadoop's other compressions, which have no first bytes of their own."""
 COMPRESSION_SUFFIXES = (".gz", ".gzip", ".bz2", ".xz", ".zst", ".zstd", *UNREAD_SUFFIXES)
@@ -60,7 +52,7 @@ def is_splittable(path: LogPath) -> bool:
     with path.open("rb") as file:
         head = file.read(2**16)
     has_line_feeds = b"\n" in head or b"\r" not in head  # one export of spans may be longer than the head
-    return not name_compression(head) and detect_encoding(head) == "utf-8-sig" and has_line_feeds
+    return not is_compressed(head) and is_utf8(head) and has_line_feeds
 
 
 def is_container_log(path: LogPath) -> bool:
@@ -68,43 +60,56 @@ def is_container_log(path: LogPath) -> bool:
     return has_container_lines(next(read_chunks(path, size=HEAD_LENGTH), ""))
 
 
-def name_compression(head: bytes) -> str | None:
-    """Return which of the `COMPRESSIONS` a file with these first bytes has, if any."""
-    return next((name for name, (start, _) in COMPRESSIONS.items() if re.match(start, head)), None)
+def is_utf8(head: bytes) -> bool:
+    """Return whether a text with these first bytes is read as UTF-8."""
+    return json.detect_encoding(head).startswith("utf-8")
+
+
+def is_compressed(head: bytes) -> bool:
+    """Return whether a file with these first bytes has a compression that `unpack` reads."""
+    file = io.BytesIO(head)
+    return _decompress(file) is not file
+
+
+def _decompress(file: Any) -> Any:
+    """Return a reader of the uncompressed bytes, or `file` itself if it is not compressed."""
+    from xopen import xopen  # Spark's workers import this module, and need not have the library
+
+    return xopen(file, "rb", threads=0)
 
 
 class _ShortReads(io.RawIOBase):
-    """Keeps a decompressor from reading far ahead, as newer Pythons do. The file's position then tells the ratio."""
+    """Keeps a decompressor from reading far ahead, so that the file's position tells the ratio.
+
+    It has no name, which `xopen` would trust more than the content.
+    """
 
     def __init__(self, file: io.BufferedReader) -> None:
         self._file = file
+        self.peek = file.peek
 
-    def read(self, size: int = -1) -> bytes:
-        return self._file.read(min(size, MAX_READ_AHEAD))
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        return self._file.readinto(memoryview(buffer)[:MAX_READ_AHEAD])
 
 
 @contextmanager
 def unpack(file: io.BufferedReader, path: LogPath) -> Iterator[Any]:
     """Provide the uncompressed bytes of an open file. Raises EnvironmentProblem, also while they are read."""
     head = file.peek(16)
-    name = name_compression(head)
-    if name is None:
+    if not is_compressed(head):
         if path.name.endswith(UNREAD_SUFFIXES) and re.search(rb"[\0-\x08]|^x\x9c", head):
             raise EnvironmentProblem(f"{path}: a compression that Python cannot read; unpack a copy, and audit that")
         yield file
         return
     try:
-        module = importlib.import_module(COMPRESSIONS[name][1])
-    except ImportError:
-        cause = f"compressed with {name}, which this Python cannot read"
-        raise EnvironmentProblem(f"{path}: {cause}; unpack a copy, and audit that") from None
-    own_error: type[Exception] = getattr(module, "LZMAError", getattr(module, "ZstdError", zlib.error))
-    try:
-        yield module.open(_ShortReads(file))
-    except (EOFError, OSError, own_error) as error:
-        if getattr(error, "errno", None):  # the disk or the network has failed
+        yield _decompress(_ShortReads(file))
+    except Exception as error:  # each decompressor has a class of its own
+        if isinstance(error, PrecedeError | MemoryError) or getattr(error, "errno", None):
             raise
-        raise EnvironmentProblem(f"{path}: a damaged or truncated {name} file: {error}") from None
+        raise EnvironmentProblem(f"{path}: a damaged or truncated compressed file: {error}") from None
 
 
 def read_chunks(path: LogPath, max_stored: int | None = None, size: int | None = None) -> Iterator[str]:
@@ -115,9 +120,11 @@ def read_chunks(path: LogPath, max_stored: int | None = None, size: int | None =
     with path.open("rb") as file, unpack(file, path) as source:
         if ARCHIVE.match(source.peek(512)):
             raise EnvironmentProblem(f"{path}: an archive; unpack it, or if it is a spreadsheet, save it as CSV")
-        text = io.TextIOWrapper(source, detect_encoding(source.peek(64)), CP1252_FALLBACK)
+        text = io.TextIOWrapper(source, json.detect_encoding(source.peek(64)), CP1252_FALLBACK)
+        length = 0
         while piece := text.read(size or BLOCK_SIZE):
-            if source is not file and source.tell() > BLOCK_SIZE + MAX_GZIP_RATIO * file.tell():
+            length += len(piece)
+            if length > BLOCK_SIZE + MAX_GZIP_RATIO * file.tell():
                 raise EnvironmentProblem(f"{path}: unpacks to over {MAX_GZIP_RATIO} times its size; unpack it first")
             yield piece
             if max_stored is not None and file.tell() > max_stored:
@@ -127,7 +134,7 @@ def read_chunks(path: LogPath, max_stored: int | None = None, size: int | None =
 def read_head(path: LogPath) -> str:
     """Return the first chunk of a log. Of a compressed one read a few more, to reject a decompression bomb early."""
     with path.open("rb") as file:
-        is_packed = name_compression(file.read(16))
+        is_packed = is_compressed(file.read(16))
     count = 10 if is_packed else 1
     harmless = count * BLOCK_SIZE // MAX_GZIP_RATIO  # from so many stored bytes on, these chunks cannot be too many
     chunks = list(islice(read_chunks(path, harmless), count))

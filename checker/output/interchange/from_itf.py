@@ -27,7 +27,7 @@ from precede.checker.core.trace.parser import parse_event_record, parse_trace
 from precede.checker.core.trace.replay import load_trace_model, replay, start_run
 from precede.checker.core.trace.values import printable
 from precede.checker.support.errors import EnvironmentProblem
-from precede.checker.support.files import read_text
+from precede.checker.support.files import read_bytes
 from precede.checker.support.formats import TRACE
 from precede.checker.tlc.common.values import Function, Value, function
 from precede.checker.tlc.common.values import record as tla_record
@@ -43,7 +43,7 @@ MAX_DEPTH = 200
 
 def read_json(path: Path) -> object:
     """Return the parsed contents of a JSON file. Raises EnvironmentProblem."""
-    data = read_text(path, "trace", MAX_FILE_BYTES)
+    data = read_bytes(path, "trace", MAX_FILE_BYTES)
     try:
         return json.loads(data)
     except (ValueError, RecursionError) as error:
