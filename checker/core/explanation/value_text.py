@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Hashable
-from itertools import chain
+from collections import defaultdict, deque
+from enum import Enum
+from functools import lru_cache
+from gc import get_referents
+from operator import is_
 from types import AsyncGeneratorType, CoroutineType, FunctionType, GeneratorType, MethodType, ModuleType
-from typing import Any
+from typing import Any, Generic, NamedTuple
 
 from precede.checker.support.job_caches import around_all_jobs
 from precede.checker.support.text import find_common_prefix
 from precede.models import Model
-from ..model_calls.values import is_plain
+from ..model_calls.values import MAX_DEPTH
 from ..trace.values import EVERY_STRUCT, MAX_EXACT_INT, encode, format_named, shorten
-from .buffer_entries import COLLECTIONS, CONTROL_PACKAGES
+from .buffer_entries import COLLECTIONS, CONTROL_PACKAGES, SCALARS
 
 MAX_VALUE_LENGTH = 120
 MAX_LISTED_LENGTH = 300
@@ -21,12 +23,27 @@ MAX_LISTED_LENGTH = 300
 MAX_ITEMS = 1000
 """A loop that fills a larger collection would spend its time formatting it."""
 NAMED_CLASSES = frozenset({"list", "deque", EVERY_STRUCT})
-MAX_CACHED_TEXTS = 2000
-_texts: dict[Hashable, tuple[object, str]] = {}
-"""The texts of collections, by `_identify`. A loop over a large one would format it in each iteration.
+MAX_CACHED_TEXTS, MAX_CACHED_PARTS = 500, 20_000
+LEAVES = (*SCALARS, bytes, Enum, type, FunctionType)
+MUTABLE_COLLECTIONS = (list, deque, set, dict)
+IMMUTABLE_TYPE_FLAG = 1 << 8
+"""Python sets it for the classes that are written in C."""
 
-Each entry keeps the parts of its collection alive, so that no other object gets one of their addresses.
-"""
+
+class _Contents(NamedTuple):
+    """A value with all objects in it, and the sizes of its mutable collections. Together they determine its text."""
+
+    parts: list[object]
+    sizes: list[int]
+
+    def is_same(self, other: _Contents) -> bool:
+        """Return whether both have the very same objects, in the same places."""
+        is_alike = self.sizes == other.sizes and len(self.parts) == len(other.parts)
+        return is_alike and all(map(is_, self.parts, other.parts))
+
+
+_texts: dict[int, tuple[_Contents, str]] = {}
+"""The latest text of a value, by its address. A loop over a buffer would format the whole state in each iteration."""
 around_all_jobs.append(_texts.clear)
 
 
@@ -55,29 +72,47 @@ def format_object(value: Any) -> str:
     """Format a value of a model on one line."""
     if type(value) in (bool, int) and abs(value) <= MAX_EXACT_INT:  # the most frequent values need no encoding
         return str(value)
-    if not (isinstance(value, tuple | frozenset) or (type(value) in COLLECTIONS and len(value) <= MAX_ITEMS)):
+    contents = None if type(value) in COLLECTIONS and len(value) > MAX_ITEMS else _list_contents(value)
+    if contents is None:
         return _format_anew(value)
-    parts: list[object] = []
-    key = _identify(value, parts)
-    if key not in _texts:
-        if not is_plain(tuple(parts)):  # a part may change while it keeps its address
-            return _format_anew(value)
+    known, text = _texts.get(id(value), (None, ""))
+    if known is None or not known.is_same(contents):
         if len(_texts) >= MAX_CACHED_TEXTS:
             _texts.clear()
-        _texts[key] = parts, _format_anew(value)
-    return _texts[key][1]
+        text = _format_anew(value)
+        _texts[id(value)] = contents, text
+    return text
 
 
-def _identify(value: Any, parts: list[object], levels: int = 2) -> Hashable:
-    """Return the layout of the outer `levels` of mutable collections, with the addresses of what these hold.
+def _list_contents(value: Any) -> _Contents | None:
+    """Return None for a value that is huge or cyclic, or has a part that can change unseen, as an array can.
 
-    The objects at those addresses are appended to `parts`. Two levels cover a state and the buffers in it.
+    This is many times as fast as formatting, because `get_referents` takes a whole level apart in one call.
     """
-    if levels and type(value) in (list, deque, set, dict):
-        items = chain.from_iterable(value.items()) if type(value) is dict else value
-        return type(value), *[_identify(item, parts, levels - 1) for item in items]
-    parts.append(value)
-    return id(value)
+    parts: list[object] = []
+    sizes: list[int] = []
+    level = [value]
+    for _ in range(MAX_DEPTH):
+        parts += level
+        kinds = set(map(type, level))
+        if len(parts) > MAX_CACHED_PARTS or not all(map(_is_transparent, kinds)):
+            return None
+        if not (containers := {kind for kind in kinds if not issubclass(kind, LEAVES)}):
+            return _Contents(parts, sizes)
+        level = [part for part in level if type(part) in containers]
+        mutable = [part for part in level if isinstance(part, MUTABLE_COLLECTIONS)]
+        sizes += map(len, mutable)
+        level = get_referents(*level)
+        # It leaves out the keys of a dict if they are strings.
+        parts += [key for part in mutable if isinstance(part, dict) for key in dict.keys(part)]
+    return None
+
+
+@lru_cache(maxsize=1024)
+def _is_transparent(kind: type) -> bool:
+    """Return whether an instance of a class cannot change, or only by referring to other objects."""
+    bases_in_c = (base for base in kind.__mro__ if base.__flags__ & IMMUTABLE_TYPE_FLAG)
+    return issubclass(kind, LEAVES) or all(base in (*COLLECTIONS, defaultdict, object, Generic) for base in bases_in_c)
 
 
 def _format_anew(value: Any) -> str:
