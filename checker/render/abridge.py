@@ -6,6 +6,7 @@ Arrows and waits refer to rows and columns by index, so both functions renumber 
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Sequence
 from dataclasses import replace
 from itertools import groupby
 
@@ -51,15 +52,18 @@ def limit_columns(chart: Chart, limit: int) -> tuple[Chart, int]:
     return Chart(names, [move(row) for row in chart.rows], arrows, waits, chart.loop), idle
 
 
-def limit_rows(chart: Chart, limit: int) -> Chart:
+def limit_rows(chart: Chart, limit: int, folds: Sequence[tuple[int, int, str]] = ()) -> Chart:
     """Return a chart with about `limit` of the rows, and one row for each omitted stretch. Rows must be numbered.
 
     It keeps the rows of the violation, crashes and restarts, the first rows, and those just before the violation.
+    The `folds` are omitted in any case. Each has its first and its last row, counted from 1, and a text for them.
     """
     count = len(chart.rows)
-    if count <= limit:
+    if count <= limit and not folds:
         return chart
-    kept = set(_rank_rows(chart, opening=limit // 8)[:limit])
+    texts = {(first - 1, last - 1): f"steps {first} to {last}: {text}" for first, last, text in folds}
+    folded = {row for first, last in texts for row in range(first, last + 1)}
+    kept = set([row for row in _rank_rows(chart, opening=limit // 8) if row not in folded][:limit])
     rows: list[Row] = []
     index: dict[int, int] = {}  # the new index of each row
     for is_kept, group in groupby(range(count), kept.__contains__):
@@ -69,7 +73,8 @@ def limit_rows(chart: Chart, limit: int) -> Chart:
             rows += [chart.rows[old] for old in stretch]
         else:
             index.update(dict.fromkeys(stretch, len(rows)))
-            rows.append(Row((), f"{len(stretch):,} steps not shown", "minor", number=OMITTED))
+            text = texts.get((stretch[0], stretch[-1]), f"{len(stretch):,} steps not shown")
+            rows.append(Row((), text, "minor", number=OMITTED))
 
     def move(row: int | None) -> int | None:
         return None if row is None else index.get(row)

@@ -26,7 +26,7 @@ from .chart import Arrow, Chart, Row
 from .lanes import LEFT, Geometry, side_of
 from .report import wrap_text
 
-MAX_UNFINISHED = 6
+MAX_LABELS = 6
 
 MARKS = {"event": "●", "minor": "○", "wrong": "✗", "crash": "■", "restart": "□"}
 BAR = "▒"
@@ -130,12 +130,15 @@ class Painter:
     def _paint_waiting(self, index: int, row: Row) -> None:
         """Turn the lanes of the messages that begin to wait in this row into bars, and those of released ones back."""
         arrows = self.chart.arrows
+        labels: dict[int, list[str]] = defaultdict(list)  # by column
         for i in self.refused[index]:
             if i in self.geometry.arrows and arrows[i].ended != index:
                 self.verticals[self.geometry.arrows[i]] = (BAR, _style(arrows[i]) or WAITING)
             if row.number != OMITTED:
-                text = f"{arrows[i].label or 'a message'} waits at {self.chart.columns[arrows[i].target]}"
-                self._remark(text, WAITING)
+                labels[arrows[i].target].append(arrows[i].label)
+        for column, waiting in labels.items():
+            verb = "waits" if len(set(waiting)) == 1 else "wait"
+            self._remark(f"{_join_labels(waiting)} {verb} at {self.chart.columns[column]}", WAITING)
         for i in self.released[index]:
             if arrows[i].ended != index:
                 self._occupy_lane(i)
@@ -251,12 +254,10 @@ class Painter:
             for x in (lane for _, lane in members if lane is not None):
                 glyph, style = self.verticals.pop(x)
                 cells[x] = (BAR if glyph == BAR else "▼", style)
-            labels = list(dict.fromkeys(label or "a message" for label, _ in members))
-            if len(labels) > MAX_UNFINISHED + 1:
-                labels[MAX_UNFINISHED:] = [f"and {len(labels) - MAX_UNFINISHED:,} more"]
+            labels = _join_labels(label for label, _ in members)
             follows_highlighted = is_ordinary and (False, state) in groups
             state = state.replace("still", "also") if follows_highlighted else state
-            self._emit([cells], "", [(f"{state}: {', '.join(labels)}", FAINT if is_ordinary else HIGHLIGHT)])
+            self._emit([cells], "", [(f"{state}: {labels}", FAINT if is_ordinary else HIGHLIGHT)])
 
     def _blank(self) -> list[Cell]:
         """Return a line with nothing but the lifelines and the occupied lanes."""
@@ -276,6 +277,14 @@ class Painter:
             line.rstrip()
             self.lines.append(line)
             number = ""
+
+
+def _join_labels(labels: Iterable[str]) -> str:
+    """List each message once, and of many only the first ones."""
+    distinct = list(dict.fromkeys(label or "a message" for label in labels))
+    if len(distinct) > MAX_LABELS + 1:
+        distinct[MAX_LABELS:] = [f"and {len(distinct) - MAX_LABELS:,} more"]
+    return ", ".join(distinct)
 
 
 def _group(rows: Iterable[int | None]) -> defaultdict[int | None, list[int]]:

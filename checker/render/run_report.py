@@ -9,10 +9,12 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 from contextlib import suppress
+from itertools import dropwhile
 
 from rich.text import Text
 
 from precede.checker.core.explanation.failure_text import failure_place_lines
+from precede.checker.core.explanation.like_steps import MAX_UNFOLDED_RUN, fold_steps
 from precede.checker.core.explanation.reason_text import Explanation, explain_messages, explanation_lines
 from precede.checker.core.external import excerpt
 from precede.checker.core.properties import add_claim_statement
@@ -26,6 +28,8 @@ from .trace_chart import chart_of
 
 MAX_VIEW_LENGTH = 600
 MAX_ARGUMENTS_LENGTH = 120
+MAX_LINES_BEFORE_CAUSES = 14
+"""With the verdict and the sentence above it, a taller diagram would fill a terminal of 24 lines."""
 MAX_STEPS = 40
 """Of a longer counterexample, only the last steps are listed."""
 
@@ -40,8 +44,7 @@ def counterexample_lines(trace: Trace, verbose: bool = False) -> list[Text]:
         raised = [Text(), *failure_lines(failure)] if failure and failure.frames else []
         return [*raised, *_sentence_lines(trace)]
     explanations = explain_messages(trace)
-    lines = [*_violation_lines(trace), Text(), *draw_text(chart_of(trace), max_rows=None if verbose else MAX_ROWS)]
-    lines += _cause_lines(trace, explanations, verbose)
+    lines = [*_violation_lines(trace), *_draw_with_causes(trace, explanations, verbose, MAX_ROWS)]
     shows_values = any(explanation.conditions or explanation.chain or explanation.step for explanation in explanations)
     if shows_values and not verbose:
         return lines
@@ -64,17 +67,23 @@ def trace_lines(
     lines: list[Text] = []
     if trace.violation:
         lines += [Text(f"violated: {printable(trace.property_label)}", style="bold red"), *_violation_lines(trace)]
-        lines.append(Text())
     elif trace.example:
-        lines += [Text(f"possible: {printable(trace.example.question)}", "bold green"), *_sentence_lines(trace), Text()]
+        lines += [Text(f"possible: {printable(trace.example.question)}", "bold green"), *_sentence_lines(trace)]
     if process is None:
-        lines += draw_text(chart_of(trace), max_rows=None if verbose else 2 * MAX_ROWS)
-        if trace.violation or trace.example:
-            lines += _cause_lines(trace, explain_messages(trace), verbose)
-        lines.append(Text())
-    elif frames := _cause_lines(trace, [], verbose):
-        lines += [*frames[1:], Text()]  # with no diagram above them, their empty line moves to the end
-    return lines + fit_lines([*steps, "", *heading_lines(trace, default_readings=verbose, violation=False)])
+        lines += _draw_with_causes(trace, explain_messages(trace), verbose, 2 * MAX_ROWS)
+    else:
+        lines += _cause_lines(trace, [], verbose)
+    lines += fit_lines(["", *steps, "", *heading_lines(trace, default_readings=verbose, violation=False)])
+    return list(dropwhile(lambda line: not line, lines))
+
+
+def _draw_with_causes(trace: Trace, explanations: Sequence[Explanation], verbose: bool, max_rows: int) -> list[Text]:
+    """Return the diagram and the causes, each after an empty line. Those of a long run precede a tall diagram."""
+    folds = [] if verbose else fold_steps(trace, explanations)
+    diagram = [Text(), *draw_text(chart_of(trace), max_rows=None if verbose else max_rows, folds=folds)]
+    causes = _cause_lines(trace, explanations, verbose)
+    is_tall = len(trace.steps) > MAX_UNFOLDED_RUN and len(diagram) > MAX_LINES_BEFORE_CAUSES
+    return [*causes, *diagram] if is_tall else [*diagram, *causes]
 
 
 def _violation_lines(trace: Trace) -> list[Text]:
@@ -101,7 +110,7 @@ def _sentence_lines(trace: Trace) -> list[Text]:
 
 
 def _cause_lines(trace: Trace, explanations: Sequence[Explanation], verbose: bool) -> list[Text]:
-    """Return what follows the diagram: the frames of an exception, and the explanations, each after an empty line."""
+    """Return the frames of an exception, and the explanations, each after an empty line."""
     frames = failure_place_lines(trace)
     lines = [Text(line) for line in ("", *frames)] if frames else []
     return lines + fit_lines(explanation_lines(trace, explanations, verbose))

@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import os
 import sys
+from collections.abc import Sequence
 from dataclasses import replace
 
 from rich.cells import cell_len
 from rich.text import Text
 
 from precede.checker.core.trace.values import printable
-from .abridge import limit_columns, limit_rows
+from .abridge import OMITTED, limit_columns, limit_rows
 from .chart import Chart
 from .lanes import fit_geometry
 from .painter import FAINT, Painter, shorten
@@ -31,23 +32,28 @@ TO_ASCII = str.maketrans("●○✗■□▒┃┠┨╂│╎─╌╮╭╰╯
 
 
 def draw_text(
-    chart: Chart, width: int | None = None, max_rows: int | None = MAX_ROWS, ascii_only: bool | None = None
+    chart: Chart,
+    width: int | None = None,
+    max_rows: int | None = MAX_ROWS,
+    ascii_only: bool | None = None,
+    folds: Sequence[tuple[int, int, str]] = (),
 ) -> list[Text]:
     """Draw a chart in lines of at most `width` cells (at least 40). `str(line)` is a line without colour.
 
     By default the width and the characters suit standard output. A chart of more than `max_rows` rows, or with too
-    many columns, is abridged around its violation, and says what it leaves out.
+    many columns, is abridged around its violation, and says what it leaves out. `folds` are as in `limit_rows`.
     """
     if not chart.columns:
         return []
     width = max(width or output_width(), 40)
     rows = [replace(row, number=str(i) if row.number is None else row.number) for i, row in enumerate(chart.rows, 1)]
-    chart = limit_rows(replace(chart, rows=rows), max_rows or len(rows))
+    chart = limit_rows(replace(chart, rows=rows), max_rows or len(rows), folds)
     gutter = min(max([3, *(cell_len(row.number or "") for row in chart.rows)]), width // 6)
     room = width - gutter - 4
     chart, idle = limit_columns(chart, max((room - MIN_MARGIN) // MIN_COLUMN, 2))
     chart = _sanitize(chart)
-    longest = max((cell_len(text) for row in chart.rows for text in (row.text, row.note)), default=0)
+    shown = [row for row in chart.rows if row.number != OMITTED]
+    longest = max((cell_len(text) for row in shown for text in (row.text, row.note)), default=0)
     geometry = fit_geometry(chart, room - min(max(longest, MIN_MARGIN), MAX_MARGIN))
     # With many columns, or an arrow that has no lane, the picture gets all room but the narrowest margin.
     if len(geometry.arrows) < len(chart.arrows) or len(chart.columns) > 4:

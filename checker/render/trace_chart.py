@@ -8,7 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from itertools import groupby
+from operator import itemgetter
 
+from precede.checker.core.explanation.like_steps import name_messages
 from precede.checker.core.property_records import find_culprit
 from precede.checker.core.property_records.record import Culprit
 from precede.checker.core.trace.data import Trace, TracePacket
@@ -99,8 +102,10 @@ def _row(trace: Trace, index: int, packets: Mapping[int, TracePacket], is_withhe
         is_delivered_at_once = step.delivered[:1] == ((step.id, step.process),)  # then "deliver" says enough
         parts = [] if is_delivered_at_once else [f"receive {taken}"]
     if step.delivered:
-        places = ["" if at == step.process else f" at {names.place(at)}" for _, at in step.delivered]
-        copies = [names.message(message) + place for (message, _), place in zip(step.delivered, places, strict=True)]
+        copies = []
+        for at, group in groupby(step.delivered, itemgetter(1)):
+            place = "" if at == step.process else f" at {names.place(at)}"
+            copies += [text + place for text in name_messages(names, (message for message, _ in group))]
         parts.append(f"deliver {', '.join(copies)}")
     other_packets = [name_packet(trace, p) for p in step.packets if not step.is_send or p.message != step.id]
     if other_packets:

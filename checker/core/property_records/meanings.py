@@ -18,6 +18,7 @@ Deliveries = Sequence[Sequence[Message]]
 """For each process, process 1 first, the messages that it has delivered, in order."""
 Latest = Sequence[tuple[Message, int]] | None
 """The deliveries of the last step, as (message, process); None if that step is unknown."""
+MAX_LISTED_COPIES = 8
 QUIESCENT = "without a new send, nothing more can happen"
 SINGLE_MESSAGE = Obstacle("one message cannot be out of order", "give --sends 2 or more")
 
@@ -196,9 +197,11 @@ def find_partial_delivery(delivered: Deliveries, down: Sequence[int]) -> Finding
 
 def describe_copies(heading: str, copies: Sequence[tuple[MessageId, int]]) -> Finding:
     """List copies, each a (message, destination), after a heading, and blame the first."""
-    listed = ", ".join(f"{format_message_id(message)} to {to}" for message, to in copies)
+    listed = [f"{format_message_id(message)} to {to}" for message, to in copies]
+    if len(listed) > MAX_LISTED_COPIES + 1:
+        listed[MAX_LISTED_COPIES:] = [f"and {len(listed) - MAX_LISTED_COPIES:,} more"]
     message, to = copies[0]
-    return Finding(f"{heading}: {listed}", to, message)
+    return Finding(f"{heading}: {', '.join(listed)}", to, message)
 
 
 def find_undelivered_copy(undelivered: Sequence[tuple[MessageId, int]]) -> Finding | None:

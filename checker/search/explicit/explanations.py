@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from precede.checker.core.causal_past import MessageId, Past, Sent, format_message_id, required_on_copy
 from precede.checker.core.incarnations import can_refer_to
-from precede.checker.core.property_records.meanings import QUIESCENT
+from precede.checker.core.property_records.meanings import QUIESCENT, describe_copies
 from precede.checker.core.protocols import OptionalStep
 from precede.checker.core.result import Counterexample, Event, FaultEvent, JointEvent, Schedule
 from precede.checker.core.semantics.system import refuses
@@ -45,8 +45,8 @@ def explain_undelivered(decoder: Decoder, schedule: Schedule, last: Array, headi
     """Return the run with `heading` and a list of the copies that are undelivered in its `last` state."""
     state = decoder.decode_full_state(last)
     waiting = sorted(find_undelivered(state, decoder.space.bounds.cuts_sends) or find_undelivered(state))
-    listed = ", ".join(f"{format_message_id(message)} to {to}" for to, message in waiting)
-    return Counterexample(schedule, f"{heading}: {listed}", *waiting[0])
+    finding = describe_copies(heading, [(message, to) for to, message in waiting])
+    return Counterexample(schedule, finding.explanation, finding.process, finding.message)
 
 
 def find_undelivered(state: FullState, partial_sends: bool = False) -> set[tuple[int, MessageId]]:
