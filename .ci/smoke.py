@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
-SAMPLES = ROOT / "tests" / "released" / "0.5-f77ba0f7"
+SAMPLES = ROOT / "tests" / "released" / "inputs"
 README_FILE = re.compile(r"^```\w+\n((?:#|\\\*) (\w+\.\w+)\n.*?)^```", re.DOTALL | re.MULTILINE)
 MORE_FILES = {
     "stuck.py": """\

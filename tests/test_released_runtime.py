@@ -36,7 +36,7 @@ PEERS = {1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003"}
 @pytest.mark.every_change
 @pytest.mark.parametrize(("release", "model"), [(release, model) for release in CORES for model in CORES[release]])
 def test_stored_records_and_frames_in_flight_deliver_every_message_once(release, model, monkeypatch):
-    monkeypatch.chdir(RELEASED / release)
+    monkeypatch.chdir(RELEASED / "inputs")
     sample, group = CORES[release][model], Group(model, durable=True)
     if release == WITH_NODES[-1]:  # only the frames of the last release are still taken
         group.frames = [(sender, receiver, bytes.fromhex(frame)) for sender, receiver, frame in sample["frames"]]

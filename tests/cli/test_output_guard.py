@@ -22,7 +22,7 @@ from precede.checker.support import output_kinds as kinds
 from precede.checker.support.errors import UsageError
 from precede.checker.support.outputs import Output, require_outputs
 from tests.common.support.platforms import needs_posix
-from tests.common.support.released import RELEASED, copy_samples
+from tests.common.support.released import INPUTS, RELEASED, copy_samples
 
 SAMPLES = RELEASED / "0.14-2bb22f6c"
 ARGUMENTS = {
@@ -100,8 +100,9 @@ def _in_folder_with_inputs(tmp_path, monkeypatch):
     monkeypatch.setattr("precede.checker.support.outputs.find_cache_folder", (tmp_path / "cache").joinpath)
     (tmp_path / "work").mkdir()
     monkeypatch.chdir(tmp_path / "work")
-    for name in ("clocks.py", "log.ndjson", "trace.itf.json", "Chat.tla"):
-        shutil.copy(SAMPLES / name, name)
+    for name in ("clocks.py", "log.ndjson", "Chat.tla"):
+        shutil.copy(INPUTS / name, name)
+    shutil.copy(SAMPLES / "trace.itf.json", ".")
     shutil.copy(SAMPLES / "trace.json", "t.json")
 
 
@@ -341,4 +342,4 @@ def test_the_log_generator_replaces_only_its_own_log(monkeypatch):
     monkeypatch.setattr(sys, "argv", ["generate", "log.ndjson", "--events", "100", "--violations", "1"])
     with pytest.raises(SystemExit, match="2"):
         main()
-    assert Path("log.ndjson").read_bytes() == (SAMPLES / "log.ndjson").read_bytes()
+    assert Path("log.ndjson").read_bytes() == (INPUTS / "log.ndjson").read_bytes()

@@ -125,7 +125,7 @@ def test_the_digest_of_a_built_in_model_follows_its_own_code_and_not_the_interfa
 @pytest.mark.parametrize("release", ["0.11-865e979f", "0.14-2bb22f6c"], ids=["of the text", "of the code"])
 def test_the_digest_of_a_release_does_not_make_an_unchanged_model_seem_changed(release):
     stored = read_trace(RELEASED / release / "buffered-trace.json").digest
-    model = load_model(f"{RELEASED / release / 'buffered.py'}:Buffered").model
+    model = load_model(f"{RELEASED / 'inputs' / 'buffered.py'}:Buffered").model
     assert stored != model_digest(model) and not is_known_to_differ(model, stored)
 
 

@@ -99,9 +99,7 @@ class TestMigration:
     def read_store(self, release):
         """Return the user's model of a release's samples, and the records of its process 3."""
         ((name, sample),) = (each for each in read_cores(release).items() if ".py:" in each[0])
-        return f"{RELEASED / release}/{name}", {
-            key: bytes.fromhex(text) for key, text in sample["records"]["3"].items()
-        }
+        return f"{RELEASED}/inputs/{name}", {key: bytes.fromhex(text) for key, text in sample["records"]["3"].items()}
 
     def edit(self, model, folder):
         file, _, name = model.rpartition(":")

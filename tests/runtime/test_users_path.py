@@ -100,7 +100,7 @@ def test_every_dependency_can_be_named_when_it_is_missing():
 @pytest.mark.slow
 @pytest.mark.parametrize("missing", [("py4j",), ("py4j", "pyspark")])
 def test_an_audit_on_spark_names_a_missing_package(missing):
-    log = str(ROOT / "tests" / "released" / "0.8-5e63e0bb" / "log.ndjson")
+    log = str(ROOT / "tests" / "released" / "inputs" / "log.ndjson")
     code = (
         "import sys\n"
         "class Absent:\n"

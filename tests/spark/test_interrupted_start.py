@@ -15,7 +15,7 @@ from tests.common.support.released import unpack_folders
 RELEASED = Path(__file__).parents[1] / "released" / "0.7-39dc329b"
 COMMANDS = {
     "study": ["study", "jang", "--out", "out"],
-    "audit": ["audit", str(RELEASED / "log.ndjson"), "--master", "local[1]"],
+    "audit": ["audit", str(RELEASED.parent / "inputs" / "log.ndjson"), "--master", "local[1]"],
     "query": ["query", "released/explore", "SELECT * FROM levels", "--engine", "spark"],
     "explore": ["explore", "rst", "--out", "out", "--master", "local-cluster[1,1,2048]"],
 }

@@ -4,6 +4,8 @@ import shutil
 from pathlib import Path
 
 RELEASED = Path(__file__).parents[2] / "released"
+INPUTS = RELEASED / "inputs"
+"""The models, programs and logs from which the releases made their samples."""
 ARCHIVE = "folders.zip"
 
 
@@ -14,6 +16,7 @@ def unpack_folders(release: str, target: Path) -> Path:
 
 
 def copy_samples(release: str, target: Path) -> Path:
-    """Copy all files of a release to the new folder `target`, with its output folders unpacked, and return `target`."""
+    """Copy the inputs and all files of a release to the new folder `target`, with its output folders unpacked, and return `target`."""
     shutil.copytree(RELEASED / release, target, ignore=shutil.ignore_patterns(ARCHIVE))
+    shutil.copytree(INPUTS, target, dirs_exist_ok=True)
     return unpack_folders(release, target)

@@ -262,7 +262,7 @@ def test_every_stored_counterexample_fits_80_columns_and_quotes_lines_of_its_mod
 def test_a_missed_delivery_is_written_as_version_0_9_wrote_it():
     folder = Path(__file__).parents[2] / "released" / "0.9-adc1aefa"
     old = read_trace(folder / "buffered-trace.json")
-    calls = ModelCalls(load_model(str(folder / "buffered.py")), old.bounds)
+    calls = ModelCalls(load_model(str(folder.parent / "inputs" / "buffered.py")), old.bounds)
     witness = Counterexample(old.schedule, old.violation.explanation, old.violation.process, old.violation.message)
     new = record_trace(calls, old.bounds, old.schedule, property="Delivery", witness=witness)
     assert new.reasons[0].missed == old.reasons[0].missed is not None

@@ -251,7 +251,7 @@ def test_a_step_before_the_last_200_needs_the_model(show_body, precede):
 
 
 def test_an_older_trace_needs_its_unchanged_model(precede):
-    for name in ("buffered.py", "clocks.py", "buffered-trace.json"):
+    for name in ("../inputs/buffered.py", "../inputs/clocks.py", "buffered-trace.json"):
         shutil.copy(RELEASED / name, ".")
     command = "trace show buffered-trace.json --step 1"
     assert precede(command)[0] == 2
@@ -302,7 +302,7 @@ def test_the_failing_call_is_listed_up_to_its_exception(show, precede):
     lines = show("leader.py", 14)
     assert lines[0].endswith(", in which the model fails")
     assert notes_of(lines, 37) == [["raises IndexError: pop from an empty deque"]]
-    shutil.copy(RELEASED / "leader.py", "old.py")
+    shutil.copy(RELEASED / "../inputs/leader.py", "old.py")
     failing = len(read_trace(RELEASED / "failure-trace.json").steps) + 1
     assert precede(f"trace show {RELEASED / 'failure-trace.json'} --step {failing} --model old.py")[-1].startswith(
         "-> raises"
