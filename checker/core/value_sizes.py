@@ -14,6 +14,7 @@ from datetime import date, time, timedelta
 from decimal import Decimal
 from enum import Enum
 from fractions import Fraction
+from itertools import chain
 from types import BuiltinFunctionType, FunctionType
 from typing import Any, NamedTuple
 from uuid import UUID
@@ -25,6 +26,8 @@ from .model_calls.values import attributes_of
 NUMBER_BYTES = 4
 """The least size of an integer, and the size of a tag such as a member of an enum. The papers count clocks so."""
 FLOAT_BYTES = 8
+MAX_TABLE_LEVELS = 3
+"""As in a list of messages with sets of destinations. Deeper values may share so much that each needs a visit."""
 FIXED_SIZES: tuple[tuple[Any, int], ...] = (
     (Enum | type | FunctionType | BuiltinFunctionType, NUMBER_BYTES),
     (float | date | time | timedelta, FLOAT_BYTES),
@@ -39,7 +42,7 @@ def estimate_size(value: Any) -> int:
 
     So does a reference back to an enclosing value, as in a doubly linked list.
     """
-    return _add_up(value, _integer_size, _measure)
+    return _add_up(value, _measure, _measure_table)
 
 
 def count_values(value: Any) -> int:
@@ -47,11 +50,16 @@ def count_values(value: Any) -> int:
 
     The keys of a dict do not count, so that a matrix has n * n values however it is stored. Nor does None.
     """
-    return _add_up(value, lambda number: 1, _count)
+    return _add_up(value, _count, lambda numbers, texts: len(numbers) + len(texts))
 
 
-def _add_up(value: Any, measure_integer: Callable[[int], int], measure: Callable[[Any], int | Iterable[Any]]) -> int:
-    """Add the sizes of all single values. `measure` returns such a size, or the parts of a composite value."""
+def _add_up(
+    value: Any, measure: Callable[[Any], int | Iterable[Any]], measure_table: Callable[[list[int], list[str]], int]
+) -> int:
+    """Add the sizes of all single values. `measure` returns such a size, or the parts of a composite value.
+
+    `measure_table` returns the size of many integers and strings at once.
+    """
     total = 0
     # The enclosing values by id, the innermost last, each with its remaining parts. Recursion would fail on a long
     # chain, such as a history in which each entry holds the previous one.
@@ -62,20 +70,52 @@ def _add_up(value: Any, measure_integer: Callable[[int], int], measure: Callable
     while path:
         innermost = next(reversed(path.values()))
         for part in innermost.parts:
-            if type(part) is int:  # by far the most common value, so it is tested first
-                total += measure_integer(part)
-            elif id(part) in finished:
+            if id(part) in finished:
                 _, size = finished[id(part)]
                 total += size
             elif isinstance(measured := measure(part), int):
                 total += measured
             elif id(part) not in path:
-                path[id(part)] = _Visit(part, iter(measured), total)
-                break  # descend into this part
+                parts = [*measured]
+                if table := _flatten_table(parts):
+                    finished[id(part)] = part, (size := measure_table(*table))
+                    total += size
+                else:
+                    path[id(part)] = _Visit(part, iter(parts), total)
+                    break  # descend into this part
         else:  # the innermost value is finished
             key, visit = path.popitem()
             finished[key] = visit.value, total - visit.total_before
     return total
+
+
+def _flatten_table(parts: list[Any]) -> tuple[list[int], list[str]] | None:
+    """Return the integers and the strings in a few levels of collections; None if there is anything else.
+
+    This takes a whole level at a time, and so is some ten times as fast as a visit of each part.
+    """
+    numbers: list[int] = []
+    texts: list[str] = []
+    for _ in range(MAX_TABLE_LEVELS):
+        kinds = set(map(type, parts))
+        collections = kinds - {int, str}
+        if not all(
+            issubclass(kind, tuple | frozenset | list | set) and not issubclass(kind, Enum) for kind in collections
+        ):
+            return None
+        for kind, found in (int, numbers), (str, texts):
+            if kind in kinds:
+                found += parts if len(kinds) == 1 else [part for part in parts if type(part) is kind]
+        if not collections:
+            return numbers, texts
+        parts = [*chain.from_iterable([part for part in parts if type(part) in collections])]
+    return None
+
+
+def _measure_table(numbers: list[int], texts: list[str]) -> int:
+    are_short = not numbers or _integer_size(max(-min(numbers), max(numbers))) == NUMBER_BYTES
+    size = NUMBER_BYTES * len(numbers) if are_short else sum(map(_integer_size, numbers))
+    return size + len("".join(texts).encode(errors="surrogatepass"))
 
 
 class _Visit(NamedTuple):
@@ -88,6 +128,8 @@ class _Visit(NamedTuple):
 
 def _count(value: Any) -> int | Iterable[Any]:
     """Return the count for a single value (0 for None, else 1), or the parts of a composite one."""
+    if type(value) is int:
+        return 1
     if isinstance(value, Mapping):
         return value.values()
     if isinstance(value, np.ndarray | array):
@@ -98,6 +140,8 @@ def _count(value: Any) -> int | Iterable[Any]:
 
 def _measure(value: Any) -> int | Iterable[Any]:
     """Return the size of a single value, or the parts of a composite one."""
+    if type(value) is int:  # by far the most common value, so it is tested first
+        return _integer_size(value)
     if value is None:
         return 0
     if isinstance(value, tuple | frozenset) and not isinstance(value, Enum):

@@ -73,6 +73,9 @@ class Simulation:
         self.model, self.schedule = model, schedule
         self.pure = PureModel(model)  # calls the model so that it cannot change a stored state
         self.estimated: set[str] = set()  # the measures that the model has left to an estimate
+        # A call of the inherited `internal` would copy the state for nothing.
+        defines_internal = getattr(model.internal, "__func__", None) is not Model.internal
+        self.has_internal_steps = defines_internal and not (model.semantic or isinstance(model, ExternalProgram))
         n = schedule.processes
         self.processes = {p: Process(self.pure.call("start", p, n)) for p in range(1, n + 1)}
         self.network = Network(schedule, is_fifo=channel == "fifo")
@@ -176,7 +179,7 @@ class Simulation:
     def try_internal_step(self, now: float, p: int) -> bool:
         """Take an internal step of p, if any; return whether it did. Alternatives take turns, so that a token reaches
         every process. A semantic model's internal events are not part of a workload."""
-        if self.model.semantic or isinstance(self.model, ExternalProgram):
+        if not self.has_internal_steps:
             return False
         process = self.processes[p]
         steps: Any = self.pure.call("internal", process.state)

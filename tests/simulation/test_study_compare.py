@@ -40,6 +40,15 @@ class Broken(Mine):
 class Stopped(Mine):
     def receive(self, state, packet):
         raise KeyboardInterrupt
+class Counting(Mine):
+    most = 10**9
+    def start(self, me, processes):
+        return 0
+    def send(self, sent, message):
+        header = bytes(100 * min(sent, self.most))
+        return Step(sent + 1, tuple(Packet(message.sender, d, message, header) for d in message.dests))
+class Window(Counting):
+    most = 20
 """
 COMPARED_METRICS = ("bytes", "packets", "latency", "latency_99", "memory", "estimated_bytes", "estimated_memory")
 REAL_RENDER_FIGURE = figure.render_figure
@@ -124,6 +133,24 @@ def test_only_missing_and_damaged_runs_are_repeated(compare):
 def test_violations_and_errors_are_reported(compare, words, code, said):
     found, out, err = compare(words)
     assert found == code and said in out + err
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("words", "is_shortened"),
+    [("mine.py:Counting", True), ("mine.py:Counting --measured 1000", False), ("mine.py:Window", False)],
+)
+def test_only_a_default_run_whose_header_keeps_growing_is_shortened(compare, capsys, words, is_shortened):
+    """The k-th header of each of 3 processes has 100 k bytes, so 1 MiB is reached after about 84 sends of each."""
+    load = ["--processes", "3", "--seeds", "1", "--delay-shape", "constant", "--json", "runs.json"]
+    assert run(["study", "compare", *load, *words.split()]) == 0
+    (row,) = json.loads(Path("runs.json").read_text())["runs"]
+    assert ("the runs were shortened" in capsys.readouterr().out) == is_shortened
+    if is_shortened:
+        assert row["warmup"] == row["measured"] == pytest.approx(42, abs=2) and row["growth"] > 1.3
+        assert row["bytes"] == pytest.approx(100 * 63, rel=0.1)
+    else:
+        assert (row["warmup"], row["measured"]) == (45, 1000)
 
 
 def test_the_remaining_time_is_scaled_from_the_runs_so_far():

@@ -59,7 +59,8 @@ SIZES = [
     (Digest(HASH.digest()), 32), ({"ab": [1, None, (2, "c")]}, 11), (deque([b"abc"]), 3), (Counter("aab"), 10),
     (OrderedDict(key={1, 2}), 11), (np.zeros((3, 3), np.int64), 36), (np.zeros(32, np.uint8), 32), (np.zeros(2), 16),
     (np.array([HASH.hexdigest()]), 64), (np.array([b"abcdefghijk"], object), 11), (np.uint64(2**63), 8),
-    (array("H", [1, 2, 3]), 6),
+    (array("H", [1, 2, 3]), 6), ([(1, "größe", frozenset({2, -(2**40)})), 3, "ab"], 27), ([(1, True, None)], 8),
+    ([[Tag.ACKNOWLEDGEMENT], [1]], 8),
 ]  # fmt: skip
 
 

@@ -33,6 +33,9 @@ MAX_DEPTH = 50
 """The deepest nesting of values that a trace can store."""
 TOO_DEEP = f"has values nested deeper than {MAX_DEPTH} levels: keep them flat"
 
+LONG_LIST = 16
+"""Beyond this length, it pays to test whether a list has only immutable items."""
+
 SCALAR_TYPES = frozenset({int, str, bool, float, complex, bytes, NoneType, range, type})
 _all_scalars = SCALAR_TYPES.issuperset
 
@@ -93,7 +96,7 @@ def _copy(value: Any, copies: dict[int, tuple[Any, Any]], is_kept: Callable[[int
         raise CannotCopy
     # Split the value into parts, unless it is done at once. `shape` is None for a plain tuple or set.
     if kind is tuple or kind is frozenset:
-        if _all_scalars(map(type, value)):
+        if _all_scalars(map(type, value)) or (kind is frozenset and is_plain(value, levels)):
             return value
         shape, parts = None, value
     elif isinstance(value, Message) and type(value.dests) is frozenset:
@@ -106,8 +109,9 @@ def _copy(value: Any, copies: dict[int, tuple[Any, Any]], is_kept: Callable[[int
         is_flat = (kind is list or kind is set or kind is dict) and _all_scalars(map(type, value))
         if is_flat and kind is dict:
             is_flat = _all_scalars(map(type, value.values()))
-        # Likewise a set of tuples, such as the ids of messages, which may grow with each step of a long run.
-        if is_flat or (kind is set and is_plain(tuple(value), levels)):
+        # Likewise a set or a long list of tuples, such as the ids of messages, which may grow with each step of a run.
+        may_be_table = kind is set or (kind is list and len(value) > LONG_LIST)
+        if is_flat or (may_be_table and is_plain(tuple(value), levels)):
             copy = value.copy()
             copies[address] = copy, value
             return copy

@@ -55,7 +55,10 @@ class SparkRunner:
             loaded = {task.name: task.loaded for task in tasks}
             candidates = {name: self._pack(name, model, session) for name, model in loaded.items()}
             # Plain values, since a worker may unpickle them before it has precede.
-            runs = [(index, task.name, task.load.as_dict(), task.engine) for index, task in enumerate(tasks)]
+            runs = [
+                (index, task.name, task.load.as_dict(), task.engine, task.may_shorten)
+                for index, task in enumerate(tasks)
+            ]
             run_on_workers(session, runs, partial(_measure_on_worker, candidates), keep, show_progress)
 
     def _pack(self, name: str, loaded: LoadedModel, session: SparkSession) -> Candidate:
@@ -66,9 +69,11 @@ class SparkRunner:
         return packed, readings, settings
 
 
-def _measure_on_worker(candidates: Mapping[str, Candidate], run: tuple[int, str, dict[str, Any], str]) -> TaskResult:
+def _measure_on_worker(
+    candidates: Mapping[str, Candidate], run: tuple[int, str, dict[str, Any], str, bool]
+) -> TaskResult:
     """A failure of the model is returned, so that Spark does not try the run again."""
-    index, name, workload, engine = run
+    index, name, workload, engine, may_shorten = run
     packed, readings, settings = candidates[name]
     with unpack_model(packed) as model:
         try:
@@ -76,7 +81,7 @@ def _measure_on_worker(candidates: Mapping[str, Candidate], run: tuple[int, str,
         except PrecedeError as error:
             raise EnvironmentProblem(f"a worker cannot load {name}: {error}") from None
         try:
-            metrics = measure(Task(name, loaded, Workload(**workload), engine))
+            metrics = measure(Task(name, loaded, Workload(**workload), engine, may_shorten))
         except ModelError as error:
             return TaskResult([], str(error), lacks_llvm())
     return TaskResult([{"index": index, "metrics": metrics}], None, lacks_llvm())

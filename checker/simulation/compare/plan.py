@@ -31,6 +31,7 @@ from ..local_runs import require_pure
 from ..workload import Workload, generate_schedule
 from .progress import ProgressEstimator, RunSize
 from .runners import (
+    HeaderGrows,
     MeasuredSimulation,
     choose_memory_samples,
     compute_metrics,
@@ -55,18 +56,28 @@ _cached_schedule = lru_cache(maxsize=1)(generate_schedule)
 
 
 class Task(NamedTuple):
-    """One run of the model `loaded`, called `name`, under the workload `load`. `engine` is "kernel" or "model"."""
+    """One run of the model `loaded`, called `name`, under the workload `load`. `engine` is "kernel" or "model".
+
+    A run that `may_shorten` has the default length, and gets a smaller one if its header keeps growing.
+    """
 
     name: str
     loaded: LoadedModel
     load: Workload
     engine: str
+    may_shorten: bool = False
 
     @property
     def size(self) -> RunSize:
         """The parameters that determine the duration of the run."""
         load = self.load
         return RunSize(self.name, load.processes, load.delay, load.processes * (load.warmup + load.measured))
+
+    @property
+    def settling_copies(self) -> float:
+        """After so many copies, half a warm-up, a header of bounded size has nearly stopped growing."""
+        n = self.load.processes
+        return n * max(self.load.warmup, WARMUP_PER_CHANNEL * n) / 2 if self.may_shorten else math.inf
 
     @property
     def description(self) -> str:
@@ -122,12 +133,14 @@ def explain_short_warmups(loads: Sequence[Workload]) -> list[str]:
     ]
 
 
-def plan_tasks(models: dict[str, LoadedModel], loads: Sequence[Workload], seeds: int, engine: str) -> list[Task]:
+def plan_tasks(
+    models: dict[str, LoadedModel], loads: Sequence[Workload], seeds: int, engine: str, may_shorten: bool
+) -> list[Task]:
     """List all runs seed by seed, so that an interrupted comparison still has every point, with fewer seeds."""
     tasks = []
     for seed, load, (name, loaded) in product(range(1, seeds + 1), loads, models.items()):
         uses_kernel = engine == "auto" and has_kernel(loaded, load.channel)
-        tasks.append(Task(name, loaded, replace(load, seed=seed), "kernel" if uses_kernel else "model"))
+        tasks.append(Task(name, loaded, replace(load, seed=seed), "kernel" if uses_kernel else "model", may_shorten))
     return tasks
 
 
@@ -158,12 +171,10 @@ def run_tasks(
     one_task_per_model = {task.name: task for task in tasks}
     for task in one_task_per_model.values():
         require_pure(task.loaded, task.load)
-    has_users_model = not all(task.loaded.built_in for task in tasks)
     missing = []
     for task in tasks:
         metrics = _read_cached(_cache_path(task, folder)) if task.loaded.built_in else None
-        # Runs cached by 0.13 lack the estimate, which only a comparison with a user's model can need.
-        if metrics is None or (has_users_model and "estimated_bytes" not in metrics):
+        if metrics is None:
             missing.append(task)
         else:
             yield _build_row(task, metrics)
@@ -193,8 +204,12 @@ def measure(task: Task, on_progress: Callable[[float], None] = lambda share: Non
             run = run_kernel(task.loaded, schedule, samples, on_progress, period)
         else:
             with redirect_stdout_to_stderr():
-                model, channel = task.loaded.model, task.load.channel
-                run = MeasuredSimulation(model, schedule, channel, samples, on_progress, period).run_and_measure()
+                run = MeasuredSimulation(
+                    task.loaded.model, schedule, task.load.channel, samples, on_progress, period, task.settling_copies
+                ).run_and_measure()
+    except HeaderGrows as growth:
+        length = dict.fromkeys(("warmup", "measured"), growth.args[0] // (2 * task.load.processes))
+        return measure(task._replace(load=replace(task.load, **length), may_shorten=False), on_progress) | length
     except (PrecedeError, MemoryError):
         raise
     except (Exception, SystemExit) as error:
@@ -215,7 +230,7 @@ def _digest(value: Any) -> str:
 
 
 def _cache_path(task: Task, folder: Path) -> Path:
-    key = _digest([TOOL, model_digest(task.loaded.model), task.engine, task.load.as_dict()])
+    key = _digest([TOOL, model_digest(task.loaded.model), task.engine, task.load.as_dict(), task.may_shorten])
     return folder / f"{task.loaded.name}-n{task.load.processes}-{key}.json"
 
 

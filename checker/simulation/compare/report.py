@@ -36,6 +36,10 @@ RUNS_FILE = "runs.json"
 """Has what --json prints. The folder runs/ is only a cache, and lacks the runs of a user's model."""
 MAX_MODELS = 8
 """The number of colours that the plot has."""
+SHORTENED_NOTE = (
+    "the header grows with every message, so the runs were shortened, and longer ones give more bytes and memory; "
+    "with --warmup or --measured, no run is shortened"
+)
 
 
 def prepare_folder(folder: Path) -> None:
@@ -75,7 +79,7 @@ class LoadComparison(MeasurementResult):
         loads = [plan.with_run_length(load, warmup, measured) for load in loads]
         self.names, self.header, self.workload = list(models), header, workload
         self.columns = list(summary.COLUMNS) if verbose else summary.MAIN_COLUMNS
-        self.tasks = plan.plan_tasks(models, loads, seeds, engine)
+        self.tasks = plan.plan_tasks(models, loads, seeds, engine, may_shorten=warmup is None and measured is None)
         self.caption = summary.format_caption(loads[0], seeds, header, models.values())
         if warmup is None:
             self.caption += plan.explain_short_warmups(loads)
@@ -134,9 +138,19 @@ class LoadComparison(MeasurementResult):
             clauses += describe_changes(self._changed_variables[task.name])
             if task.engine == "kernel" and task.loaded.name == "rst" and task.load.processes > MAX_RST_PROCESSES:
                 clauses.append(f"above {MAX_RST_PROCESSES} processes, the times are those of jang")
+            if self._is_shortened(task):
+                clauses.append(SHORTENED_NOTE)
             for clause in clauses:
                 names.setdefault(clause, []).append(task.name)
         return [f"{', '.join(dict.fromkeys(models))}: {clause}" for clause, models in names.items()]
+
+    def _is_shortened(self, task: plan.Task) -> bool:
+        load = task.load
+        return any(
+            (row["model"], row["processes"], row["delay"]) == (task.name, load.processes, load.delay)
+            and (row["warmup"], row["measured"]) != (load.warmup, load.measured)
+            for row in self.rows
+        )
 
     def lines(self) -> list[Text | str]:
         """Return the caption, the table of means, and the remarks."""

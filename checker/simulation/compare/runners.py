@@ -23,6 +23,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from precede.checker.core.loading import LoadedModel
+from precede.checker.core.packet_sizes import read_declared_size
 from precede.checker.core.value_sizes import NUMBER_BYTES, estimate_size
 from precede.models import Model, Packet, Signal
 from precede.models.sa import SA
@@ -31,7 +32,7 @@ from ..compiled.kernel_entry_lists import EntryLists
 from ..compiled.kernels import simulate
 from ..local_runs import find_changed_readings
 from ..outcome import COUNTS, Outcome
-from ..recorder import PacketSize
+from ..recorder import UNKNOWN_SIZE, PacketSize
 from ..simulation import InTransit, Simulation
 from ..workload import Floats, Schedule, Workload
 
@@ -41,6 +42,10 @@ MEMORY_SAMPLES = 8
 """How many times a run measures memory."""
 MAX_SAMPLED_PROCESSES = 32
 """The most processes whose states one memory sample measures."""
+MAX_GROWING_BYTES = 2**20
+"""A header that keeps growing makes the time of a run quadratic, so it may take only this many bytes in all packets."""
+STEADY_GROWTH = 1.7
+"""The least factor by which such a header grows while the number of packets doubles. Proportional growth gives 2."""
 
 Period = tuple[float, float]
 """A first and a last time, in simulated seconds."""
@@ -62,10 +67,15 @@ class RunMeasurements(NamedTuple):
     estimated_memory: Sequence[float] = ()  # like `memory`, with waiting copies counted by their contents
 
 
+class HeaderGrows(Exception):
+    """Ends a run whose headers grow with its length. Its argument is the number of copies sent so far."""
+
+
 class MeasuredSimulation(Simulation):
     """A simulation that also measures memory. `on_progress` periodically receives the fraction of copies delivered.
 
-    It estimates the bytes of the packets that leave within `period`.
+    It estimates the bytes of the packets that leave within `period`. It raises HeaderGrows if the headers exceed
+    `MAX_GROWING_BYTES`, and still grow steadily after `settling_copies`.
     """
 
     def __init__(
@@ -76,6 +86,7 @@ class MeasuredSimulation(Simulation):
         memory_samples: list[int],
         on_progress: Callable[[float], None],
         period: Period = WHOLE_RUN,
+        settling_copies: float = math.inf,
     ) -> None:
         self.checks_order = len(schedule.sent) <= MAX_CHECKED_MESSAGES
         order = "semantic" if model.semantic else "causal"
@@ -85,6 +96,9 @@ class MeasuredSimulation(Simulation):
         self.measuring_seconds = 0.0  # the CPU time of sampling, which is no cost of the algorithm
         self.period, self.estimated_bytes = period, 0
         self.estimated_memory: list[float] = []
+        self.last_header, self.last_estimate = None, 0  # the copies of a message often share their header
+        self.settling_copies, self.sent_copies = settling_copies, 0
+        self.total_bytes = [0]  # after each packet, the bytes of all headers so far
 
     def run_and_measure(self) -> RunMeasurements:
         """Run the schedule and return the measurements."""
@@ -126,19 +140,38 @@ class MeasuredSimulation(Simulation):
         self.estimated_memory.append(own_bytes + sum(map(estimate_size, buffered.values())) / n)
 
     def record_packet(self, now: float, packet: Packet | Signal) -> InTransit:
-        """Also add the packet to `estimated_bytes`, if it leaves within the period."""
+        """Also add the packet to `estimated_bytes`, if it leaves within the period. Raises HeaderGrows."""
+        transit = super().record_packet(now, packet)
         if self.period[0] <= now <= self.period[1]:
-            started = time.thread_time()
-            self.estimated_bytes += estimate_size(packet.control)
-            self.measuring_seconds += time.thread_time() - started
-        return super().record_packet(now, packet)
+            self.estimated_bytes += self.estimate_header(packet)
+        self.sent_copies += transit.copy is not None
+        if self.sent_copies >= self.settling_copies and self.has_growing_header():
+            raise HeaderGrows(self.sent_copies)
+        return transit
 
     def measure_packet(self, packet: Packet | Signal) -> PacketSize:
-        """Leave the time for this out of the model's processor time."""
+        """Measure only the bytes, and leave the time for this out of the model's processor time."""
         started = time.thread_time()
-        size = super().measure_packet(packet)
+        size = read_declared_size(self.model, "bytes", packet, self.pure.is_mutable)
         self.measuring_seconds += time.thread_time() - started
-        return size
+        if size is None:
+            self.estimated.add("bytes")
+            size = self.estimate_header(packet)
+        self.total_bytes.append(self.total_bytes[-1] + size)
+        return PacketSize(UNKNOWN_SIZE, size)
+
+    def estimate_header(self, packet: Packet | Signal) -> int:
+        """Return the estimated bytes of a header. The time for this is not the model's either."""
+        if packet.control is not self.last_header:
+            started = time.thread_time()
+            self.last_header, self.last_estimate = packet.control, estimate_size(packet.control)
+            self.measuring_seconds += time.thread_time() - started
+        return self.last_estimate
+
+    def has_growing_header(self) -> bool:
+        """Return whether the headers take too much, and have grown from the second quarter to the second half."""
+        quarter, half, whole = (self.total_bytes[(len(self.total_bytes) - 1) // part] for part in (4, 2, 1))
+        return whole > MAX_GROWING_BYTES and (whole - half) / 2 > STEADY_GROWTH * (half - quarter) > 0
 
     def record_false_waits(self, now: float, p: int) -> None:
         """Do nothing: a comparison does not report false (needless) waits."""

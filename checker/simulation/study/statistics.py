@@ -11,7 +11,7 @@ from itertools import pairwise
 from typing import Any, NamedTuple
 
 import numpy as np
-from scipy import stats
+from scipy.special import stdtrit  # the quantiles of Student's t; scipy.stats takes a second to import
 
 CONFIDENCE_LEVEL = 0.95
 
@@ -47,7 +47,7 @@ def estimate_mean(values: Iterable[float]) -> Estimate:
     mean = float(x.mean())
     if len(x) < 2:
         return Estimate(mean, mean, mean, len(x))
-    half = float(stats.t.ppf((1 + CONFIDENCE_LEVEL) / 2, len(x) - 1) * x.std(ddof=1) / np.sqrt(len(x)))
+    half = float(stdtrit(len(x) - 1, (1 + CONFIDENCE_LEVEL) / 2) * x.std(ddof=1) / np.sqrt(len(x)))
     return Estimate(mean, mean - half, mean + half, len(x))
 
 
