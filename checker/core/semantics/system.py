@@ -232,8 +232,9 @@ class System:
         # List every conceivable fault, and leave all rules to `_why_not_fault`, which `Run` applies too.
         faults = [
             FaultEvent(kind, t.packet.to, t.packet.sender, self.place_of(t))
-            for kind, packets in (("duplicate", self._distinct_packets()), ("lose", self._losable_packets()))
-            for t in packets
+            for kind, list_packets in (("duplicate", self._distinct_packets), ("lose", self._losable_packets))
+            if self.bounds.faults[FAULT_KINDS.index(kind)]  # the places of many packets take long to find
+            for t in list_packets()
         ]
         for p, local in self.locals.items():
             self.calls.require_few_packets(local.last)

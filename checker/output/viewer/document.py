@@ -42,7 +42,7 @@ from precede.checker.render.marks import describe_violation_mark
 from precede.checker.render.run_report import drop_long_arguments
 from precede.checker.render.style import violation_position
 from .descriptions import apply_names, describe_property, find_notation, non_default_readings
-from .entries import Pool, encode_violation
+from .entries import Pool, add_recorded_pending, encode_violation
 from .html_builder import embed_json
 from .marked_values import encode_reads, encode_wrong_parts
 from .model_source import build_model_pane, is_costly_to_list, list_calls
@@ -241,12 +241,12 @@ def _recorded_fields(trace: Trace, pool: Pool) -> Document:
     truths = causal_order_by_step(trace) if violated == [CAUSAL_ORDER.name] else unknown
     packets = {packet.number: pool.add_packet(packet) for step in trace.steps for packet in step.packets}
     states = [StateFields(truths=[truth], others=[], items={}) for truth in truths]
+    pending = add_recorded_pending(pool, trace, range(1, len(states))).values()
     steps: list[StepFields] = []
-    for step, state in zip(trace.steps, states[1:], strict=True):
+    for step, waits, state in zip(trace.steps, pending, states[1:], strict=True):
         taken = None if step.taken is None else packets[step.taken]
         move = pool.add_move(step, taken, cut=[packets[number] for number in step.cut])
-        waits = [pool.add_wait(packets[waiting.packet]) for waiting in step.waiting]
-        steps.append({"move": move, "pending": pool.add_pending(waits, step.held), "taken": step.taken, **state})
+        steps.append({"move": move, "pending": waits, "taken": step.taken, **state})
     properties = [_encode_property(name, trace) for name in violated]
     return {"atStart": states[0], "steps": steps, "properties": properties, "packetItems": {}, "pseudoCode": {}}
 

@@ -8,7 +8,9 @@ from a running model.
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from functools import cache
+from heapq import nlargest
 from typing import Any
 
 from precede.checker.core.causal_past import MessageId, format_message_id
@@ -16,7 +18,7 @@ from precede.checker.core.identity import freeze_snapshot
 from precede.checker.core.result import Counterexample
 from precede.checker.core.semantics import Run, StepTaken, Transit
 from precede.checker.core.semantics.local_steps import LocalState
-from precede.checker.core.trace.data import TracePacket, TraceStep, Violation
+from precede.checker.core.trace.data import Trace, TracePacket, TraceStep, Violation
 from precede.checker.core.trace.recorder import record_step
 from precede.checker.core.trace.signals import stated_kind
 from precede.models import State
@@ -25,6 +27,8 @@ from .statements import ExecutedLabel, TracedCalls, statement_texts
 
 MAX_EXPLAINED_WAITS = 3000
 """The maximum number of distinct waits for which the blocking values are searched."""
+MAX_EXPLAINED_IN_STATE = 8
+"""Of more waits in one state, only those of the violation's message and the newest get such a search."""
 
 
 class Pool:
@@ -92,6 +96,14 @@ class Pool:
         return self.intern([list(waits), [[format_message_id(message), at] for message, at in held]])
 
 
+def add_recorded_pending(pool: Pool, trace: Trace, numbers: Iterable[int]) -> dict[int, int]:
+    """Store the pending entries after the steps with these numbers as the trace has them, without their reasons."""
+    packets = {packet.number: packet for step in trace.steps for packet in step.packets}
+    add_wait = cache(lambda number: pool.add_wait(pool.add_packet(packets[number])))
+    steps = {number: trace.steps[number - 1] for number in numbers}
+    return {n: pool.add_pending([add_wait(one.packet) for one in step.waiting], step.held) for n, step in steps.items()}
+
+
 def encode_violation(property: str, violation: Violation | Counterexample) -> dict[str, Any]:
     """Return a violation as a JSON object: property, explanation, process and messages."""
     return {
@@ -105,14 +117,15 @@ def encode_violation(property: str, violation: Violation | Counterexample) -> di
 
 class Recorder:
     """Builds the entries of a model's steps, with the statements that ran and the reasons for waits. `classes` names
-    the classes whose values are encoded together with their class name."""
+    the classes whose values are encoded together with their class name, and `blamed` the message of the violation."""
 
-    def __init__(self, calls: TracedCalls, pool: Pool, classes: frozenset[str] = frozenset()) -> None:
+    def __init__(self, calls: TracedCalls, pool: Pool, classes: frozenset[str], blamed: MessageId | None) -> None:
+        self._blamed = blamed
         self.calls, self.pool, self.classes = calls, pool, classes
         self._texts = statement_texts(calls.model)
         # The pool's indices of what is recorded already.
         self._packets: dict[tuple[object, MessageId | None], int] = {}  # by contents and message
-        self._waits: dict[tuple[State, int], int] = {}  # by the receiver's state and the packet's index
+        self._waits: dict[tuple[State, int, bool], int] = {}  # by the receiver's state, the packet's index, `explain`
         self._moves: dict[object, int] = {}  # by the event, its packets and deliveries, and the states before it
 
     def record_move(self, step: StepTaken, before: Mapping[int, LocalState]) -> int:
@@ -134,7 +147,10 @@ class Recorder:
 
     def record_pending(self, run: Run) -> int:
         """Return the index of the entry of the waiting and buffered messages in the run's state."""
-        waits = [self._record_wait(run.locals[t.packet.to].state, t) for t in run.waiting_packets()]
+        waiting = run.waiting_packets()
+        ranked = nlargest(MAX_EXPLAINED_IN_STATE, waiting, key=lambda t: (t.message == self._blamed, t.number))
+        explained = {t.number for t in ranked}
+        waits = [self._record_wait(run.locals[t.packet.to].state, t, t.number in explained) for t in waiting]
         return self.pool.add_pending(waits, run.held())
 
     def count_entries(self) -> int:
@@ -144,12 +160,12 @@ class Recorder:
     def _packet_index(self, transit: Transit) -> int:
         return self._packets[freeze_snapshot(transit.packet), transit.message]
 
-    def _record_wait(self, state: State, transit: Transit) -> int:
+    def _record_wait(self, state: State, transit: Transit, explain: bool) -> int:
         packet = self._packet_index(transit)
-        key = freeze_snapshot(state), packet
+        key = freeze_snapshot(state), packet, explain
         if key not in self._waits:
             refusals = [ran for ran in self.calls.ran_in_receive(state, transit.packet) if ran.waited]
-            explain = len(self._waits) < MAX_EXPLAINED_WAITS
+            explain &= len(self._waits) < MAX_EXPLAINED_WAITS
             blockers = find_blockers(self.calls.model, state, transit.packet) if explain else []
             self._waits[key] = self.pool.add_wait(packet, self._record_statements(refusals), blockers)
         return self._waits[key]

@@ -16,6 +16,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
+from precede.checker.core.causal_past import Past
 from precede.checker.core.properties import depends_on_delivery_order
 from precede.checker.core.property_records import MINIMALITY
 from precede.checker.core.result import Counterexample, Event, SendEvent
@@ -40,7 +41,7 @@ from .work_limit import WorkLimit
 
 NEW_SEND_COST = 6
 SHORT_RUN = 20
-"""Longer runs get proportionally fewer states, since a state with a longer past takes more time, but more work."""
+"""Longer runs get proportionally fewer states, since a state with a longer past takes more time."""
 NEVER, LATER, UNKNOWN = 0, 1, 2
 """The outlooks: the run's violated property cannot be violated in or after the state, can be, or we do not know."""
 
@@ -89,9 +90,9 @@ def build_neighbourhood(
     node of each state of the run. `complete` says that the graph contains every run within the bounds.
     """
     graph = _Graph(trace, replayed)
-    recorded = [graph.add_node(run) for run in replayed.states]
+    recorded = [graph.add_recorded_node(step) for step in range(len(replayed.states))]
     max_nodes = len(graph.nodes) + states * SHORT_RUN // max(SHORT_RUN, len(trace.steps))
-    limit = WorkLimit(work * max(1, len(trace.steps) / SHORT_RUN), trace, replayed.recorder)
+    limit = WorkLimit(work, trace, replayed.recorder)
     with limit.counting_lines():
         graph.explore(recorded, max_nodes, graph.pool.size + size, limit)
     nodes = [node.as_json(outlook) for node, outlook in zip(graph.nodes, graph.outlooks(), strict=True)]
@@ -116,10 +117,22 @@ class _Graph:
         self.nodes: list[_Node] = []
         self._bytes = 0  # of the nodes as JSON
         self._numbers: dict[object, int] = {}  # the position in `nodes` of each global state
+        self._pasts: dict[Past, Past] = {}  # one object for all equal ones
         self._is_inexact: dict[object, bool] = {}  # whether a process state or a packet violates Minimality
+
+    def add_recorded_node(self, step: int) -> int:
+        """Return the number of the state after a step of the run. A crowded one is not examined."""
+        run = self.replayed.states[step]
+        if step not in self.replayed.crowded:
+            return self.add_node(run)
+        self.nodes.append(_Node(run, self.replayed.pending[step - 1], []))
+        return len(self.nodes) - 1
 
     def add_node(self, run: Run) -> int:
         """Return the number of the state that `run` has reached, adding a node if it is new."""
+        # Pasts nest. Comparing two that are equal, but share no objects, would take twice as long with each message.
+        for p, local in run.locals.items():
+            run.locals[p] = local._replace(past=self._pasts.setdefault(local.past, local.past))
         key = run.global_state(), run.deliveries if self._tracks_order else None
         if key not in self._numbers:
             violated = (p for p in self.properties if self._is_violated(run, p))
@@ -131,8 +144,9 @@ class _Graph:
 
     def explore(self, recorded: list[int], max_nodes: int, max_bytes: int, limit: WorkLimit) -> None:
         """Expand states nearest first, breaking ties in favour of those near the end of the run, or its start."""
-        queue = sorted(_Queued(0, min(len(recorded) - step, step + 2), number) for step, number in enumerate(recorded))
-        while queue and len(self.nodes) < max_nodes:
+        origins = ((step, number) for step, number in enumerate(recorded) if step not in self.replayed.crowded)
+        queue = sorted(_Queued(0, min(len(recorded) - step, step + 2), number) for step, number in origins)
+        while queue and len(self.nodes) < max_nodes and limit.left >= 0:
             if self.pool.size + self._bytes > max_bytes:
                 return
             distance, origin_rank, number = heapq.heappop(queue)
@@ -140,10 +154,11 @@ class _Graph:
             if node.edges is not None:
                 continue
             costs_and_edges = []
+            limit.charge_state(node.run)
             try:
                 for cost_and_edge in self._edges(node.run):
                     costs_and_edges.append(cost_and_edge)
-                    limit.charge_step(len(node.run.in_transit))
+                    limit.charge_step(node.run)
                     if limit.left < 0:
                         return
             except PrecedeError as error:

@@ -1,12 +1,16 @@
 """Replay a trace with the current model to collect what the viewer needs and the trace file lacks.
 
 This includes the statements that ran, the reasons for waits, the value of each property, and the enabled steps.
+
+That takes a call of the model for each packet in transit after each step. So a run with very many has *crowded* states,
+for which the page shows only the waits that the trace holds.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from itertools import accumulate
 
 from precede.checker.core.causal_past import MessageId, Sent
 from precede.checker.core.loading import LoadedModel
@@ -31,12 +35,16 @@ from precede.checker.support.errors import ModelError, PrecedeError
 from precede.models import Packet
 from .descriptions import find_built_in
 from .enabled import enabled_except_sends
-from .entries import Pool, Recorder
+from .entries import Pool, Recorder, add_recorded_pending
 from .required_facts import ExplainedFact, FactExplainer
 from .statements import TracedCalls
 
 ModelSource = str | Program | LoadedModel | None
 """The model or program that the user names for a trace. None selects a built-in model or the recording."""
+MAX_OFFERS = 5000
+"""The most packets in transit, summed over all states that are not crowded."""
+OFFERS_PER_STEP = 2
+"""So many more are allowed for each step of the run."""
 
 
 @dataclass
@@ -49,6 +57,7 @@ class Replay:
     recorder: Recorder  # writes the pool entries into the `Pool`, the page's table of JSON values
     properties: tuple[str, ...]  # those that the page shows
     claim: UserProperty | None  # the violated property, if it is a paper's claim
+    crowded: set[int]  # the numbers of the steps after which the state is crowded
     moves: list[int] = field(default_factory=list)  # for each step: the index of its entry in the pool
     pending: list[int] = field(default_factory=list)  # the same for the messages that wait after it
     states: list[Run] = field(default_factory=list)  # a copy of the whole system
@@ -100,7 +109,8 @@ class _Replayer:
         if trace.violation is not None:
             names.append(trace.violation.property)
         self.classes = trace.stored_classes()  # those whose values the trace stores with the class name
-        self.result = Replay(Recorder(self.calls, pool, self.classes), tuple(dict.fromkeys(names)), self.claim)
+        recorder = Recorder(self.calls, pool, self.classes, trace.violation and trace.violation.message)
+        self.result = Replay(recorder, tuple(dict.fromkeys(names)), self.claim, _find_crowded_states(trace))
         self.violated: frozenset[str] = frozenset()  # the properties that some delivery has violated so far
         self.changed_locals: dict[tuple[int, int], LocalState] = {}  # by (step, process); step 0 has all processes
         self.sent: dict[int, Transit] = {}  # every packet so far, by its number
@@ -119,18 +129,24 @@ class _Replayer:
             self.changed_locals[0, p] = self.run.locals[p]
         self._record_state(None, dict(self.run.locals))
         last: StepTaken | None = None
+        recorder = self.result.recorder
+        crowded = add_recorded_pending(recorder.pool, self.trace, sorted(self.result.crowded))
         for number, step in enumerate(self.trace.steps, 1):
             before = dict(self.run.locals)
-            executed = self.run.apply(step.event)
-            recorded = record_step(self.calls.model, executed, self.classes)
+            if number in crowded:
+                executed = self.run.take(step.event)._replace(held=self.run.held(), down=self.run.down)
+                recorded = replace(record_step(self.calls.model, executed, self.classes), waiting=step.waiting)
+            else:
+                executed = self.run.apply(step.event)
+                recorded = record_step(self.calls.model, executed, self.classes)
             if difference := describe_step_difference(step, recorded, self.trace.first_index):
                 return ReplayFailure(f"the current model behaves differently in step {number}: {printable(difference)}")
-            self.result.moves.append(self.result.recorder.record_move(executed, before))
-            self.result.pending.append(self.result.recorder.record_pending(self.run))
+            self.result.moves.append(recorder.record_move(executed, before))
+            self.result.pending.append(crowded[number] if number in crowded else recorder.record_pending(self.run))
             self.changed_locals.update({(number, p): self.run.locals[p] for p, _ in executed.states})
             self.sent.update({t.number: t for t in executed.transmitted})
             self.violated |= executed.wrong
-            self._record_state(executed, before)
+            self._record_state(executed, before, number in crowded)
             last = executed
         self.result.counterexample = self._locate_violation(last)
         self._explain_facts()
@@ -148,7 +164,7 @@ class _Replayer:
         is_violated = property in last.wrong if is_per_step else is_violated_in_state(self.run, property)
         return explain_violation(self.run, property, self.trace.schedule, last) if is_violated else None
 
-    def _record_state(self, step: StepTaken | None, before: dict[int, LocalState]) -> None:
+    def _record_state(self, step: StepTaken | None, before: dict[int, LocalState], is_crowded: bool = False) -> None:
         """Record the current state and its property values. Minimality is computed later from the facts."""
         truths: dict[str, bool | None] = {}
         for property in self.result.properties:
@@ -156,12 +172,12 @@ class _Replayer:
                 truths[property] = property not in self.violated
             elif self.claim is not None and property == self.claim.name:
                 truths[property] = holds_at_end(self.claim, self.run, before, step)
-            elif property in RECORDS and property != MINIMALITY.name:
+            elif property in RECORDS and property != MINIMALITY.name and not is_crowded:
                 truths[property] = self._evaluate_in_state(property)
             else:
                 truths[property] = None
         self.result.truths.append(truths)
-        self.result.enabled.append(self._list_enabled())
+        self.result.enabled.append([] if is_crowded else self._list_enabled())
         self.result.states.append(self.run.branch())
 
     def _list_enabled(self) -> list[str]:
@@ -208,6 +224,20 @@ class _Replayer:
             if number:
                 update_in_transit(in_transit, self.trace.steps[number - 1])
             truths[MINIMALITY.name] = all(is_state_exact.values()) and inexact_packets.isdisjoint(in_transit)
+
+
+def _find_crowded_states(trace: Trace) -> set[int]:
+    """Return the steps with the most packets in transit after them, but neither the last nor the violating one."""
+    in_transit: dict[int, TracePacket] = {}
+    counts = {}
+    for number, step in enumerate(trace.steps, 1):
+        update_in_transit(in_transit, step)
+        counts[number] = len(in_transit)
+    numbers = sorted(counts.keys() - {len(trace.steps), trace.violated_after}, key=lambda n: (counts[n], -n))
+    limit = MAX_OFFERS + OFFERS_PER_STEP * len(trace.steps)
+    return {
+        n for n, offers in zip(numbers, accumulate(map(counts.__getitem__, numbers)), strict=True) if offers > limit
+    }
 
 
 def _is_exact(facts: Sequence[ExplainedFact]) -> bool:

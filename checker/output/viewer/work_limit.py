@@ -14,6 +14,7 @@ from types import FrameType
 from typing import Any
 
 from precede.checker.core.code.reach import CHECKER_FOLDER
+from precede.checker.core.semantics import Run
 from precede.checker.core.trace.data import Trace
 from .entries import Recorder
 
@@ -25,6 +26,10 @@ BYTES_PER_UNIT = 400
 """Each step copies and compares states: a state of this size, as JSON, doubles its work."""
 PACKETS_PER_UNIT = 12
 """Each packet in transit is offered to its receiver: so many double the work of a step."""
+PAIRS_PER_UNIT = 500
+"""To list the enabled steps of a state, each packet in transit may be compared with each other one."""
+SENDS_PER_UNIT = 40
+"""A step goes through the causal pasts: so many messages double its work."""
 LINES_PER_UNIT = 1000
 LINES_ROUNDED_TO = 5000
 """The lines that a step executes are rounded down, since their number can vary a little with the order of a set."""
@@ -45,8 +50,12 @@ class WorkLimit:
         self._line_work = 0.0  # of a new entry
         self._other_tracer = sys.gettrace()
 
-    def charge_step(self, packets: int) -> None:
-        """Subtract a step with so many packets in transit, and what the model has done since the last step."""
+    def charge_state(self, run: Run) -> None:
+        """Subtract the listing of the steps that are enabled in the state of a run."""
+        self.left -= len(run.in_transit) ** 2 / PAIRS_PER_UNIT
+
+    def charge_step(self, run: Run) -> None:
+        """Subtract a step from the state of a run, and what the model has done since the last step."""
         entries = self._recorder.count_entries() - self._entries_before
         if self._entries < SAMPLED_ENTRIES:
             self._sampled_lines += self._lines - self._lines % LINES_ROUNDED_TO
@@ -54,7 +63,8 @@ class WorkLimit:
             if entries >= SAMPLED_ENTRIES:
                 sys.settrace(self._other_tracer)
         new, self._entries = entries - self._entries, entries
-        self.left -= self._factor * (1 + packets / PACKETS_PER_UNIT + new * self._entry_work) + new * self._line_work
+        self.left -= self._factor * (1 + len(run.in_transit) / PACKETS_PER_UNIT + new * self._entry_work)
+        self.left -= new * self._line_work + sum(local.sent for local in run.locals.values()) / SENDS_PER_UNIT
 
     @contextmanager
     def counting_lines(self) -> Iterator[None]:
