@@ -209,6 +209,10 @@ class Ablation:
             return AblationResult(step, needed_for=None, note=join_notes(str(error), left), complete=False)
         return self._find_purposes(step, calls, result, left, show)
 
+    def load_without(self, step: LabelledStep) -> ModelCalls:
+        """Return the model without this step, as far as that can be removed. Raises ModelError."""
+        return self._load_ablated(remove_step(self._source, self.file, step).code)
+
     def _find_purposes(
         self, step: LabelledStep, calls: ModelCalls, result: Result, note: str, on_progress: OnProgress
     ) -> AblationResult:

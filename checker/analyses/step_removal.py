@@ -16,9 +16,10 @@ import ast
 from collections.abc import Iterator, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
+from functools import lru_cache
 from types import CodeType
 
-from precede.checker.core.loading.labels import LabelledStatement, instrument
+from precede.checker.core.loading.labels import LabelledStatement, ModuleLabels, instrument
 from precede.checker.core.loading.waits import Function, is_no_step, list_blocks, proceeding_branch, proceeding_operand
 
 DUMMY_NAME = "__dropped__"
@@ -46,12 +47,19 @@ class AblatedModule:
 
 def find_labelled_steps(source: str, filename: str, owners: set[str]) -> tuple[LabelledStep, ...]:
     """Return the labelled steps in the classes named in `owners` and in the module's functions, in source order."""
-    _, labels = instrument(source, filename)
-    nodes = {line: node for line, (node, _) in _index_statements(ast.parse(source)).items()}
+    labels, texts = _read_labels(source, filename)
     return tuple(
-        LabelledStep(label, tuple(statements), tuple(_format_statement(source, nodes[s.line]) for s in statements))
+        LabelledStep(label, tuple(statements), tuple(texts[statement.line] for statement in statements))
         for label, statements in labels.group_by_label(owners).items()
     )
+
+
+@lru_cache(maxsize=8)  # each run on a page asks for the same source
+def _read_labels(source: str, filename: str) -> tuple[ModuleLabels, dict[int, str]]:
+    """Return the labels of a module, and the text of each labelled statement by its line."""
+    _, labels = instrument(source, filename)
+    by_line = _index_statements(ast.parse(source))
+    return labels, {each.line: _format_statement(source, by_line[each.line][0]) for each in labels.statements}
 
 
 def remove_step(source: str, filename: str, step: LabelledStep) -> AblatedModule:
@@ -196,7 +204,12 @@ def _walk_scope(nodes: Sequence[ast.AST]) -> Iterator[ast.AST]:
 def _format_statement(source: str, node: ast.stmt) -> str:
     """Return a statement as one line: its source if that is one line, else its header."""
     if node.end_lineno == node.lineno:
-        return ast.get_source_segment(source, node) or ast.unparse(node)
+        return _cut_from_line(source, node)
     if isinstance(node, ast.If | ast.While) and node.test.end_lineno == node.lineno:
-        return f"{type(node).__name__.lower()} {ast.get_source_segment(source, node.test)}:"
+        return f"{type(node).__name__.lower()} {_cut_from_line(source, node.test)}:"
     return ast.unparse(node).splitlines()[0]
+
+
+def _cut_from_line(source: str, node: ast.stmt | ast.expr) -> str:
+    """Return the source of a node on one line. `ast.get_source_segment` splits the lines a character at a time."""
+    return source.encode().splitlines()[node.lineno - 1][node.col_offset : node.end_col_offset].decode()

@@ -13,20 +13,19 @@ from html import escape
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from precede.checker.analyses.ablation import Ablation, default_properties
+from precede.checker.analyses.ablation import Ablation
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, MINIMALITY
 from precede.checker.core.result import ReceiveEvent, Schedule, SendEvent
-from precede.checker.core.scenario import parse_scenario
+from precede.checker.core.scenario import Scenario, parse_scenario
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.event_text import DisplayNames
 from precede.checker.core.semantics.explanations import find_first_violation
 from precede.checker.core.trace import Trace, record_trace
 from precede.checker.search.explicit import Limits
 from precede.checker.support.shell import format_command
-from precede.checker.support.stop_reason import raise_if_interrupted
 from ..viewer import build_document, render_page
 from ..viewer.comparison import Side, rerun, side_by_side
 from ..viewer.descriptions import apply_names
@@ -132,11 +131,16 @@ class Lesson:
 @dataclass(frozen=True)
 class Algorithm:
     """Plain-language descriptions of an algorithm's steps, by label: the `switches`, which the reader can disable, and
-    the other `steps`. `bounds` limit the search for a counterexample without a switch. `settings` are as for --set."""
+    the other `steps`. `settings` are as for --set.
+
+    `failures` has for each switch the most severe property that fails without it within the `bounds`, and then the
+    lines of a shortest run to that. The course replays these runs, and a test repeats the searches.
+    """
 
     bounds: dict[str, Any] = field(default_factory=dict)
     switches: dict[str, str] = field(default_factory=dict)
     steps: dict[str, str] = field(default_factory=dict)
+    failures: dict[str, list[str]] = field(default_factory=dict)
     settings: list[str] = field(default_factory=list)
 
 
@@ -167,7 +171,18 @@ def load_lesson_model(algorithm: str, settings: Sequence[str] = ()) -> LoadedMod
 
 def lesson_trace(lesson: Lesson, model: LoadedModel) -> Trace:
     """Return a lesson's trace. It follows a scenario, so its branches reorder the same messages."""
-    lines = list(map(_parse_line, lesson.run))
+    scenario, schedule = _parse_run(lesson.run)
+    bounds, violated = Bounds(scenario.processes, len(scenario.messages), channel=model.model.channel), lesson.violates
+    calls = ModelCalls(model, bounds)
+    witness = find_first_violation(Run(calls, bounds), schedule, violated) if violated else None
+    assert witness or not violated, f"the run of the lesson does not violate {violated}"
+    trace = record_trace(calls, bounds, schedule, property=violated, witness=witness, scenario=scenario, source=SOURCE)
+    return name_people(trace, trace.names)
+
+
+def _parse_run(run: list[str]) -> tuple[Scenario, Schedule]:
+    """Return the scenario that sends the messages of these lines, and the schedule that takes their steps."""
+    lines = list(map(_parse_line, run))
     scenario = parse_scenario(_scenario_source(lines), "of this lesson")
     messages = {message.name: message for message in scenario.messages}
     schedule: Schedule = ()
@@ -179,12 +194,7 @@ def lesson_trace(lesson: Lesson, model: LoadedModel) -> Trace:
             schedule += (ReceiveEvent(line.process, messages[line.message].id),)
         else:
             schedule += (ReceiveEvent(line.process, None, sender=line.others[0]),)
-    bounds, violated = Bounds(scenario.processes, len(messages), channel=model.model.channel), lesson.violates
-    calls = ModelCalls(model, bounds)
-    witness = find_first_violation(Run(calls, bounds), schedule, violated) if violated else None
-    assert witness or not violated, f"the run of the lesson does not violate {violated}"
-    trace = record_trace(calls, bounds, schedule, property=violated, witness=witness, scenario=scenario, source=SOURCE)
-    return name_people(trace, trace.names)
+    return scenario, schedule
 
 
 def name_people(trace: Trace, names: DisplayNames) -> Trace:
@@ -229,21 +239,16 @@ def ablation_documents(algorithm: Algorithm, model: LoadedModel) -> Iterator[Doc
     if not algorithm.switches:
         return
     bounds = Bounds(**algorithm.bounds)
-    calls = ModelCalls(model, bounds)
-    ablation = Ablation(calls, bounds, tuple(p for p in default_properties(calls) if p in FAILURES), Limits())
-    ablation.run_baseline()
+    ablation = Ablation(ModelCalls(model, bounds), bounds, (), Limits())
     steps = {step.label: step for step in ablation.steps}
     for label, words in algorithm.switches.items():
-        ablated = ablation.ablate(steps[label])
-        raise_if_interrupted(ablated.stopped)
-        failures = {result.name: result.witness for result in ablated.properties if result.witness}
-        assert failures and ablated.calls, f"nothing goes wrong without {label}: {ablated.note}"
-        worst = next(property for property in FAILURES if property in failures)
-        shortest = failures[worst]
-        trace = record_trace(ablated.calls, bounds, shortest.schedule, property=worst, witness=shortest, source=SOURCE)
-        sent = [step.id for step in trace.steps if step.is_send and step.id]
-        trace = name_people(trace, DisplayNames(messages={message: f"m{i}" for i, message in enumerate(sent, 1)}))
-        broken = Side("the broken algorithm", trace, ablated.calls.loaded)
+        worst, *run = algorithm.failures[label]
+        calls, (scenario, schedule) = ablation.load_without(steps[label]), _parse_run(run)
+        shortest = find_first_violation(Run(calls, bounds), schedule, worst)
+        assert shortest, f"without {label}, the run does not violate {worst}"
+        trace = record_trace(calls, bounds, schedule, property=worst, witness=shortest, source=SOURCE)
+        trace = name_people(trace, DisplayNames(messages={message.id: message.name for message in scenario.messages}))
+        broken = Side("the broken algorithm", trace, calls.loaded)
         document = side_by_side(broken, rerun(trace, model, "the whole algorithm"), ahead=0, with_source=False)
         document["beside"]["shown"] = False  # until the reader asks for it
         within = f"{bounds.processes} processes and at most {bounds.sends} messages"
