@@ -85,7 +85,8 @@ class AuditOptions(SparkOptions):
     sequence: str | None = option(
         None,
         "Check a consumer's log without the sends: this field, an offset, version or log position, must rise for each "
-        "consumer and partition, or with --key for each key. A position of several fields: term,index.",
+        "consumer and partition, or with --key for each key. A position of several fields: term,index. A field that "
+        "was renamed: 'offset|pos'.",
         metavar="FIELD",
     )
     gaps: bool = option(False, "With --sequence: numbers that are skipped are violations too.")
@@ -243,7 +244,7 @@ class AuditOptions(SparkOptions):
                 raise UsageError("--gaps and --allow-repeats are about the field of --sequence, which is not given")
             refuse_options(self, ["thousands"], "needs --sequence")
             return
-        if not (isinstance(self.sequence, str) and self.sequence):
+        if not (isinstance(self.sequence, str) and all(self.sequence.split("|"))):
             raise UsageError("--sequence needs the name of a field")
         if self.sequence == self.key:
             raise UsageError("--sequence and --key name the same field; the key says whose positions must rise")
@@ -262,7 +263,9 @@ class AuditOptions(SparkOptions):
         assert self.sequence is not None
         names_channel = any(pair.startswith(("channel=", "topic=")) for pair in self.fields)
         key = self.build_rules().key
-        return SequenceRules(self.sequence, key, self.order, self.gaps, self.allow_repeats, names_channel)
+        return SequenceRules(
+            self.sequence.partition("|")[0], key, self.order, self.gaps, self.allow_repeats, names_channel
+        )
 
     def build_read_options(self) -> ReadOptions:
         """Return the settings of the log readers. Raises UsageError for a word or field with two meanings."""
@@ -281,14 +284,15 @@ class AuditOptions(SparkOptions):
             del fields["process"]
         if self.key:
             fields["key"] = self.key
-        if self.sequence:
-            fields["sequence"] = self.sequence
-        parser = resolve_parser(self.parser, self.delimiter, self.sequence) if self.parser else None
+        position, *aliases = (self.sequence or "").split("|")
+        if position:
+            fields["sequence"] = position
+        parser = resolve_parser(self.parser, self.delimiter, position) if self.parser else None
         # For --sequence, readers of text need the signs of a damaged record, and the fields to seek in a line.
-        marks = list_record_marks(self.sequence) if self.sequence else ()
+        marks = list_record_marks(position) if position else ()
         named = {meaning: split_compound(name) if meaning == "key" else [name] for meaning, name in fields.items()}
         others = [name for meaning, names in named.items() for name in names if name and meaning != "sequence"]
-        sought = (*reversed(split_compound(self.sequence)), *others) if self.sequence else ()
+        sought = (*reversed(split_compound(position)), *others) if position else ()
         has_partitions = sought and counts_within_partition(sought[0], bool(self.key))
         vocabulary = Vocabulary(
             words,
@@ -296,6 +300,7 @@ class AuditOptions(SparkOptions):
             record_marks=marks,
             thousands=self.thousands,
             sought=sought,
+            aliases=tuple(aliases),
             partition=fields.get("partition", "partition" if has_partitions else ""),
         )
         # One reader takes all three formats of spans.
@@ -375,7 +380,7 @@ class AuditOptions(SparkOptions):
             meaning, fields = pair.partition("=")[0], changes.get("fields", self.fields)
             changes["fields"] = (*(one for one in fields if not one.startswith(f"{meaning}=")), pair)
         of_model = ("model", "readings", "settings") if isinstance(self.model, str) else ()
-        return replace(self, **changes).format_command("key", "master", *of_model)
+        return replace(self, **changes).format_command("key", "master", "follow", "window", *of_model)
 
     def apply_variant(self, variant: Variant) -> Setup:
         """Return the setup of an audit with --sequence whose options differ so from these. Raises UsageError."""
@@ -406,8 +411,9 @@ def run_audit(
     from precede.checker.audit import runner
     from precede.checker.audit.on_spark.cluster import Cluster
     from precede.checker.audit.output.report import AuditResult
+    from precede.checker.audit.readers.exclusions import list_unread_options
     from precede.checker.audit.readers.sources import locate_logs
-    from precede.checker.audit.readers.unrelated_files import offer_to_leave_out
+    from precede.checker.audit.readings import Choice
     from precede.checker.audit.replay.conformance import ModelChoice
     from precede.checker.audit.sequences.advice import find_alternative
     from precede.checker.audit.sequences.report import SequenceResult
@@ -427,8 +433,8 @@ def run_audit(
             outcome = audit_sequences(paths, read_options, rules, text_callback(progress), cluster)
             alternative = find_alternative(outcome, options.apply_variant)
             readings = outcome.choice.list_readings(options.restate) if outcome.choice else []
-            if outcome.verdict == Verdict.INCOMPLETE:
-                readings += offer_to_leave_out(outcome.unread_files, outcome.sources, paths, options.restate)
+            if outcome.verdict == Verdict.INCOMPLETE and outcome.survey:
+                readings += Choice("", list_unread_options(outcome.survey, paths)).list_readings(options.restate)
             return SequenceResult(outcome, options.format_command(), alternative, readings)
         request = runner.AuditRequest(
             paths=paths,
@@ -473,11 +479,14 @@ def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> Aud
     if options.sequence:
         reading, rules = options.build_read_options(), options.build_sequence_rules()
         configure = options.apply_variant
-        exit_code, advice = follow_sequences(chunks, name, reading, rules, options.window, add_line, configure)
+        exit_code, advice = follow_sequences(
+            chunks, name, reading, rules, options.window, add_line, configure, options.restate
+        )
         return AuditResult(exit_code, None, lines, **advice)
     restrictions: list[str] = []
     reading = options.build_read_options()
-    exit_code = follow(chunks, name, reading, options.window, add_line, options.build_rules(), restrictions.extend)
+    order = options.build_rules()
+    exit_code = follow(chunks, name, reading, options.window, add_line, order, restrictions.extend, options.restate)
     return AuditResult(exit_code, None, lines, restrictions=restrictions)
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -41,12 +41,12 @@ from .on_spark.cluster import Cluster
 from .order.evidence import Evidence
 from .output.report import build_json_report
 from .output.store import AuditStore
-from .readers.detection import CLOCKS, SENTENCES, SHIVIZ, TRACE
-from .readers.read_stats import STATS_COLUMNS, LogSurvey, ReadStats
-from .readers.row_order import arrange_logs, choose_row_order, has_own_order
+from .readers.detection import CLOCKS, SHIVIZ, TRACE
+from .readers.exclusions import list_unread_options
+from .readers.read_stats import STATS_COLUMNS, LogSurvey
+from .readers.row_order import arrange_logs, choose_row_order
 from .readers.sources import Log, ReadOptions, count_logs, detect_logs, read_all, read_spans
-from .readers.unrelated_files import describe_unrelated, find_unmentioning, leave_out, offer_to_leave_out, read_texts
-from .readings import Restate
+from .readings import Choice, Restate
 from .reasons import choose_reasons
 from .replay.conformance import ModelChoice, load_replayable_model, require_replayable
 from .replay.step_files import has_dependencies
@@ -160,7 +160,7 @@ def _audit_logs(
         return add_up(arrangement, arrangement.main.audit_briefly())
 
     with opened as (events, options):
-        readings = FileReadings(_drop_unrelated_files(events, survey), survey, options, request.rules.order)
+        readings = FileReadings(events, survey, options, request.rules.order)
         likeliest = readings.likeliest
         is_stored_later = store is not None and readings.has_rivals  # a folder has the results of only one reading
         result = evaluate(likeliest) if is_stored_later else add_up(likeliest, likeliest.main.audit(done), store)
@@ -168,31 +168,14 @@ def _audit_logs(
         if is_stored_later or chosen is not likeliest:
             result = add_up(chosen, chosen.main.audit(done), store)
             result.separate_logs = outcome.separate_logs
-    result.assumptions = [*describe_guess(chosen.survey), *describe_unrelated(survey.options)]
+    result.assumptions = describe_guess(chosen.survey)
     if choice:
         result.doubts.insert(len(result.doubts) if result.verdict == Verdict.INCOMPLETE else 0, choice.reason)
         result.is_contested, result.readings = True, choice.list_readings(request.restate)
         result.traces, result.deviation = {}, None
     if result.verdict == Verdict.INCOMPLETE:
-        result.readings += offer_to_leave_out(survey.list_unread_files(), survey.logs, request.paths, request.restate)
+        result.readings += Choice("", list_unread_options(survey, request.paths)).list_readings(request.restate)
     return result, store
-
-
-def _drop_unrelated_files(events: Events, survey: LogSurvey) -> Events:
-    """Leave out the files without messages that mention no id of the others. Spans and clocks may have no ids."""
-    read = [stats.log for stats in survey.stats if stats.messages]
-    if any(map(has_own_order, survey.logs)):
-        return events
-    # Records with an id and an unknown verb are events. But any three words pass for a sentence.
-    with_events = {stats.log.path for stats in survey.stats if stats.unknown and stats.log.format != SENTENCES}
-    unread = [path for path in survey.list_unread_files() if path not in with_events]
-    unrelated = find_unmentioning(read_texts(unread, read), events.inspect)
-    leave_out(unrelated, survey.options)
-    numbers = [log.number for log in survey.logs if log.path in unrelated]
-    if not numbers:
-        return events
-    survey.adopt([ReadStats(stats.log) if stats.log.number in numbers else stats for stats in survey.stats])
-    return events.drop(numbers)
 
 
 def _add_up(
@@ -268,7 +251,7 @@ def _describe_origin(request: AuditRequest, logs: Sequence[Log]) -> dict[str, An
 
 
 def _describe_log(log: Log) -> dict[str, Any]:
-    stat, format = log.path.stat(), SHIVIZ if log.format == CLOCKS else log.format
+    stat, format = log.place.stat(), SHIVIZ if log.format == CLOCKS else log.format
     return {"path": str(log.place.absolute()), "bytes": stat.st_size, "changed": stat.st_mtime_ns, "read_as": format}
 
 
@@ -278,7 +261,7 @@ def _read_locally(
     """Read all logs in this process, and fill in `survey`. Also return the options with what that has shown."""
     table = read_all(survey.logs, survey.options, progress)
     options = options._replace(partly_read=survey.count(table.select(STATS_COLUMNS).to_batches()))
-    if any(stats.skipped.count for stats in survey.stats):
+    if any(stats.skipped.count or stats.suspects for stats in survey.stats):
         table = table.filter(pc.not_equal(table["kind"], IGNORED))
     return _LocalEvents(table, progress), options
 
@@ -297,12 +280,6 @@ class _LocalEvents(NamedTuple):
         table = change(self.table)
         is_sorted = (np.diff(table["file"].to_numpy()) >= 0).all()
         return self._replace(table=table if is_sorted else table.sort_by("file"))
-
-    def inspect(self, question: Callable[[pa.Table], pa.Table]) -> list[pa.Table]:
-        return [question(self.table)]
-
-    def drop(self, files: Collection[int]) -> Events:
-        return self._replace(table=self.table.filter(~np.isin(self.table["file"].to_numpy(), list(files))))
 
     def audit(self, joined: Mapping[str, str], options: AuditOptions, done: set[str]) -> RowBatches:
         table = self.table

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import chain
 from typing import Any, NamedTuple, Protocol
@@ -36,12 +36,6 @@ class Events(Protocol):
 
     def audit(self, joined: Mapping[str, str], options: AuditOptions, done: set[str]) -> RowBatches:
         """Audit the executions not in `done`. `joined` gives a shared name to those that are parts of one."""
-
-    def inspect(self, question: Callable[[pa.Table], pa.Table]) -> list[pa.Table]:
-        """Return the answer to `question` for each block."""
-
-    def drop(self, files: Collection[int]) -> Events:
-        """Return the events without those of the logs with these numbers."""
 
 
 class Trial(NamedTuple):

@@ -8,6 +8,7 @@ import precede
 from precede.checker.audit.follow.stream import decode_lines
 from precede.checker.audit.on_spark import splits
 from precede.checker.audit.readers import encodings
+from precede.checker.audit.readers.container_lines import CUT_SHORT
 from precede.checker.support.errors import EnvironmentProblem
 
 TIME = "2026-03-14T09:00:00.123456789Z"
@@ -65,7 +66,7 @@ def test_a_followed_line_waits_for_its_last_part():
     chunks = [f"{part}\n".encode() for part in [*cri(line), *cri(line)[:2]]]
     *finished, rest = decode_lines(chunks, "log")
     assert finished == [[], [], [(3, f"{TIME} stdout F {line}")], [], []]
-    assert rest == [(5, f"{TIME} stdout P {''.join(cut(line)[:2])}")]
+    assert rest == [(5, CUT_SHORT)]
 
 
 @pytest.mark.parametrize("lines", [[json.dumps({"body": "a" * 2**21})], cri("a" * 2**21)], ids=["plain", "parts"])

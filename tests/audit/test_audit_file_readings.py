@@ -639,7 +639,7 @@ def test_dates_that_fit_both_orders_still_contradict_the_lines(tmp_path):
         (cut(swap(meter(), 0, 2), DAYS), OFFSET, 3),
         (cut(swap(meter(), 0, 2), DAYS), OFFSET | {"order": "lines"}, 12),
         ({"a.csv": meter(), "b.csv": meter()}, OFFSET | {"separate": True}, 0),
-        (cut(clinic(), "{op}.csv") | {"config.json": [{"nodes": "three"}]}, {}, 0),
+        (cut(clinic(), "{op}.csv") | {"config.json": [{"nodes": "three"}]}, {}, 3),
         (drop_service(cut(clinic(2), "{service}/{topic}.log")), {}, 3),
     ],
 )

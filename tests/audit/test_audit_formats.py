@@ -173,7 +173,7 @@ def test_violations_are_found_with_every_clock_notation_and_line_layout(tmp_path
         (IN_ORDER + '{"process": "c", "kind": "peek", "message": "m1"}', "`peek` (line 5)", "--other peek", 0),
         (CLEAN_LOG + '{"process": "c", "message": "m1"}', "log:4: events do not say", None, None),
         (CLEAN_LOG + '{"process": "c", "kind": "rx", "message": "m9"}', "log:4: receipts have no sends", None, None),
-        (CLEAN_LOG + '{"process": "c", "text": "consumed m1"}', "log:4: events do not say", None, None),
+        (CLEAN_LOG + '{"process": "c", "text": "consumed m1"}', "line 4 could be a record", None, None),
         ("process,message\na,m1\nb,m1", "data is missing: each event must say whether it sends", None, None),
         (
             "process,message,step\na,m1,out\nb,m1,in",

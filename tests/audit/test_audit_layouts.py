@@ -159,34 +159,24 @@ def test_a_mistaken_process_is_refused(tmp_path, options, without, message):
 
 
 @pytest.mark.parametrize(
-    ("name", "text"),
-    [
-        ("gc.log", GC_LOG),
-        ("redis.log", "1:M 14 Mar 2026 * Warning: the bill of materials is out of date\n"),
-        ("config.json", '{\n  "nodes": 3\n}\n'),
-        ("hosts.txt", "1 localhost 11001\n2 localhost 11002\n"),
-    ],
-)
-def test_a_file_that_mentions_no_id_is_left_out_and_named(tmp_path, name, text):
-    (write(tmp_path, shop(), "{service}.log") / name).write_text(text)
-    report = precede.audit(tmp_path).json
-    assert (report["exit_code"], report["restrictions"]) == (0, [f"left out, with no id of the log: {name}"])
-
-
-@pytest.mark.parametrize(
     ("name", "content"),
     [
+        ("gc.log", GC_LOG.encode()),
+        ("redis.log", b"1:M 14 Mar 2026 * Warning: the bill of materials is out of date\n"),
+        ("config.json", b'{\n  "nodes": 3\n}\n'),
+        ("hosts.txt", b"1 localhost 11001\n2 localhost 11002\n"),
         ("more/mail.log", b"<<ORDER_1>> !!\n"),
         ("mail.json", b'{"about": "bill-2"}\n'),
         ("core", b"\0\1\2"),
         ("web.log.1", b"<<order-0815>> !!\n"),
     ],
 )
-def test_another_unread_file_gets_the_command_without_it(tmp_path, name, content):
+def test_an_unread_file_gets_the_command_without_it(tmp_path, name, content):
     (write(tmp_path, shop(), "{service}.log") / name).parent.mkdir(exist_ok=True)
     (tmp_path / name).write_bytes(content)
     result = precede.audit(tmp_path)
-    assert (result.exit_code, follow(result)) == (3, {f"{name.rpartition('/')[2]} is no log": 0})
+    [(condition, code)] = follow(result).items()
+    assert (result.exit_code, code) == (3, 0) and condition.startswith(f"{name.rpartition('/')[2]} is no log")
 
 
 def write_offsets(path, offsets, seconds=0):
@@ -194,12 +184,11 @@ def write_offsets(path, offsets, seconds=0):
     path.write_text("".join(lines))
 
 
-def test_a_file_without_the_sequence_is_left_out_and_named(tmp_path):
+def test_so_does_a_file_without_the_sequence(tmp_path):
     write_offsets(tmp_path / "app.log", range(5))
     (tmp_path / "gc.log").write_text(GC_LOG)
-    assert "left out, with no `offset`: gc.log" in precede.audit(tmp_path, sequence="offset").json["restrictions"]
-    (tmp_path / "gc.log").write_text("the Offset is unknown\n")
-    assert follow(precede.audit(tmp_path, sequence="offset")) == {"gc.log is no log": 0}
+    result = precede.audit(tmp_path, sequence="offset")
+    assert (result.exit_code, [*follow(result).values()]) == (3, [0])
 
 
 def test_a_fault_of_one_among_several_consumers_is_one_in_either_reading(tmp_path):
@@ -216,84 +205,40 @@ def test_order_lines_is_not_advised_for_a_folder_that_it_cannot_order(tmp_path):
     assert result.json["alternative"] is None and list(follow(result).values()) == [12, 0]
 
 
-def test_a_line_with_a_position_is_not_passed_over_without_a_word(tmp_path):
-    lines = [f"{verb} offset={n}" for n in (1, 2, 4, 5, 6) for verb in ("Received", "Processed")]
-    (log := tmp_path / "app.log").write_text("\n".join([*lines, "Committed offset=6\n"]))
-    options = {"sequence": "offset", "deliver": "processed"}
-    assert precede.audit(log, **options).exit_code == 0
-    log.write_text("\n".join([*lines, "Replayed offset=3\n"]))
-    assert "line 11 has no word of --deliver or --other" in precede.audit(log, **options).json["answer"]
-    assert precede.audit(log, other="replayed", **options).exit_code == 0
-    assert precede.audit(log, sequence="offset", deliver="processed,replayed", field="text=").exit_code == 12
+ALL_PARTITIONS = r"(?<host>\w+) Processed partition=(?<partition>\d+) offset=(?<offset>\d+)"
+ONE_PARTITION = r"Processed partition=0 offset=(?<offset>\d+)"
+SELECTIONS = [{"deliver": "processed"}, pytest.param({"parser": ALL_PARTITIONS}, marks=pytest.mark.slow)]
 
 
-@pytest.mark.parametrize(
-    ("before", "line", "code"),
-    [
-        (10, "Seeking to offset 10 for partition 0", 0),
-        (15, "Consumer lag partition=0 offset=14", 0),
-        (11, "High watermark partition=0 offset=15", 0),
-        (11, "High watermark partition=0 offset=99", 0),
-        (15, "Skipping duplicate partition=0 offset=11", 0),
-        (14, "Skipping tombstone partition=0 offset=13", 0),
-        (15, "GET /orders?limit=50&offset=0 200", 0),
-        (15, "ERROR Giving up partition=0 offset=13", 0),
-        (15, "Handled partition=0 offset=13", 3),
-        (15, "Applied from retry queue partition=0 offset=13", 3),
-        (11, "Handled partition=0 offset=13", 3),
-    ],
-)
-def test_a_line_that_deliver_passes_over_matters_only_if_it_is_new_and_out_of_order(tmp_path, before, line, code):
-    lines = [f"Processed partition=1 offset={n}" for n in range(10, 17)]
-    for n in (10, 11, 12, 14, 15, 16):
-        lines += [line] * (n == before) + [f"Processed partition=0 offset={n}"]
-    (log := tmp_path / "app.log").write_text("\n".join(lines) + "\n")
-    result = precede.audit(log, sequence="offset", deliver="processed")
-    assert (result.exit_code, result.json["records"]) == (code, 13)
+def write_partitions(folder, *others):
+    lines = [f"Processed partition={partition} offset={n}" for n in (10, 11, 12, 14) for partition in (0, 1)]
+    (folder / "app.log").write_text("".join(f"till {line}\n" for line in [*lines[:5], *others, *lines[5:]]))
+    return folder / "app.log"
 
 
-PARSER = r"(?<host>\w+) Processed partition=(?<partition>\d+) offset=(?<offset>\d+)"
+@pytest.mark.parametrize("selection", SELECTIONS)
+def test_one_command_excludes_all_lines_that_only_mention_a_position(tmp_path, selection):
+    log = write_partitions(
+        tmp_path,
+        "Seeking to offset 10 for partition 0",
+        "Consumer lag partition=0 offset=14",
+        "High watermark partition=0 offset=99",
+        "Skipping tombstone partition=0 offset=13",
+        "GET /orders?limit=50&offset=0 200",
+        "ERROR Giving up partition=0 offset=13",
+        "Published partition=0 offset=13",
+    )
+    result = precede.audit(log, sequence="offset", **selection)
+    assert (result.exit_code, len(result.json["doubts"])) == (3, 6)
+    assert follow(result)["lines such as `till Seeking to offset 10 for partition 0` are no records"] == 0
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("parser", "before", "line", "code"),
-    [
-        (PARSER, 15, "Consumer lag partition=0 offset=14", 0),
-        (PARSER, 11, "High watermark partition=0 offset=99", 0),
-        (PARSER, 14, "Skipping tombstone partition=0 offset=13", 0),
-        (PARSER, 15, "GET /orders?limit=50&offset=0 200", 0),
-        (PARSER, 15, "ERROR Giving up partition=0 offset=13", 0),
-        (PARSER, 15, "Published partition=0 offset=13", 0),
-        (PARSER, 15, "Handled partition=0 offset=13", 3),
-        (PARSER, 15, "Handled partition=0 offset=9", 3),
-        (PARSER, 15, "Processed payment partition=0 offset=2", 0),
-        (PARSER, 11, "Applied from retry queue partition=0 offset=13", 3),
-        (r"Processed partition=0 offset=(?<offset>\d+)", 15, "Handled partition=2 offset=13", 0),
-        (r"Processed partition=0 offset=(?<offset>\d+)", 15, "Handled partition=0 offset=13", 3),
-    ],
-)
-def test_a_line_that_a_parser_passes_over_matters_only_if_it_is_new_and_out_of_order(
-    tmp_path, parser, before, line, code
-):
-    lines = [f"Processed partition=1 offset={n}" for n in range(10, 17)]
-    for n in (10, 11, 12, 14, 15, 16):
-        lines += [line] * (n == before) + [f"Processed partition=0 offset={n}"]
-    (log := tmp_path / "app.log").write_text("".join(f"till {line}\n" for line in lines))
-    assert precede.audit(log, sequence="offset", parser=parser).exit_code == code
-
-
-@pytest.mark.slow
-def test_the_advice_for_a_late_line_that_a_parser_passes_over_settles_it(tmp_path):
-    lines = [f"{verb} offset={n}" for verb in ("Received", "Processed") for n in (1, 2, 3, 4, 5)]
-    lines.remove("Processed offset=3")
-    (log := tmp_path / "app.log").write_text("\n".join(lines) + "\n")
-    options = {"sequence": "n", "parser": r"Processed offset=(?<n>\d+)"}
-    assert precede.audit(log, **options).exit_code == 0
-    log.write_text("\n".join([*lines, "Replayed offset=3\n"]))
-    assert "line 10 does not match --parser" in precede.audit(log, **options).json["answer"]
-    assert precede.audit(log, other="replayed", **options).exit_code == 0
-    assert precede.audit(log, sequence="n", parser=r"(Processed|Replayed) offset=(?<n>\d+)").exit_code == 12
+def test_the_partitions_that_a_parser_leaves_out_can_be_excluded(tmp_path):
+    result = precede.audit(
+        write_partitions(tmp_path, "Processed partition=2 offset=7"), sequence="offset", parser=ONE_PARTITION
+    )
+    assert (result.exit_code, [*follow(result).values()]) == (3, [0])
 
 
 @pytest.mark.slow

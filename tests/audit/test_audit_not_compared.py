@@ -235,12 +235,6 @@ def test_a_field_counts_even_if_no_sampled_line_has_it(tmp_path, audit_both_ways
     assert audit_both_ways(log, sequence="lsn", **ALLOW)["exit_code"] == code
 
 
-def test_a_log_too_large_to_search_for_late_fields_says_so(tmp_path, monkeypatch):
-    monkeypatch.setattr("precede.checker.audit.sequences.runner.MAX_SEARCHED_BYTES", 100)
-    log = write_records(tmp_path, [{"offset": n} for n in (*range(2001), 5)])
-    assert "fields that the first records lack" in precede.audit(log, sequence="offset", **ALLOW).as_json()["answer"]
-
-
 def random_changes(seed):
     """Return records with ties, repeats, regressions and errors."""
     rng = random.Random(seed)

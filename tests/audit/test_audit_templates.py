@@ -18,7 +18,7 @@ VERDICTS = {
     "two-consumers.log": ({"sequence": "offset"}, 3),
     "version-arrow.log": ({"sequence": "version", "key": "cart"}, 3),
     "assigned.log": ({"sequence": "offset"}, 3),
-    "assigned-and-finished.log": ({"sequence": "job", "deliver": "assigned"}, 0),
+    "assigned-and-finished.log": ({"sequence": "job", "deliver": "assigned", "other": "finished"}, 0),
     "key-with-spaces.log": ({"sequence": "seq", "key": "key"}, 3),
     "two-workers.log": ({"sequence": "seq"}, 3),
     "prefix.csv": ({"sequence": "id"}, 3),
@@ -37,9 +37,9 @@ def test_a_log_whose_words_once_gave_a_false_verdict(monkeypatch, name):
 @pytest.mark.parametrize(
     ("name", "options", "codes"),
     [
-        ("marked-duplicates.log", "--sequence count", [0, 0, 12, 0]),
-        ("two-consumers.log", "--sequence offset --deliver received", [0, 0, 12, 0]),
-        ("assigned.log", "--sequence offset --allow-repeats", [0, 12, 0]),
+        ("marked-duplicates.log", "--sequence count", [12, 0, 0, 0]),
+        ("two-consumers.log", "--sequence offset --deliver received", [12, 0, 0, 0]),
+        ("assigned.log", "--sequence offset --allow-repeats", [12, 0, 0]),
         ("two-workers.log", "--sequence seq", [12, 0]),
     ],
 )
@@ -55,10 +55,10 @@ def test_each_template_has_its_count_an_example_and_its_own_result(tmp_path):
     lines = [str(line).strip() for line in precede.audit(log, sequence="seq").lines() if "precede" not in str(line)]
     assert lines[2:7] == [
         "2 templates in lines 1 to 5",
-        "1. 3 lines, such as: Stored seq=1",
-        "alone: rises",
-        "2. 2 lines, such as: Probed seq=9",
+        "1. 2 lines, such as: Probed seq=9",
         "alone: 8 after 9 (lines 2 and 4)",
+        "2. 3 lines, such as: Stored seq=1",
+        "alone: rises",
     ]
 
 

@@ -48,13 +48,15 @@ from ..output.report import (
 from ..readers import detection
 from ..readers.detection import SAMPLE_LINES, SHIVIZ, SPANS, LogFormat, ReadOptions
 from ..readers.encodings import Line, LineBuffer, is_compressed, split_block
+from ..readers.exclusions import list_unread_options
 from ..readers.fields import STANDARD_LAYOUT, unknown_field_error
 from ..readers.parquet_logs import PARQUET_MAGIC
-from ..readers.read_stats import ONE_PROCESS_HINT, ReadStats, suggest_sequence
+from ..readers.read_stats import ONE_PROCESS_HINT, LogSurvey, ReadStats, suggest_sequence
 from ..readers.records import Entry, Skipped, build_events_table, pass_over, skip_line
 from ..readers.shiviz import groups_to_record
 from ..readers.sources import Log
 from ..readers.span_files import parse_span_line
+from ..readings import Choice, Restate, format_readings
 from ..tables import shorten
 from .monitor import Finding
 from .monitors import Monitors
@@ -120,6 +122,7 @@ def follow(
     emit: Callable[[str], None],
     rules: OrderRules | None = None,
     on_restrictions: Callable[[list[str]], None] = lambda clauses: None,
+    restate: Restate = lambda **changes: "precede audit ...",
 ) -> int:
     """Monitor a log until it ends or the user interrupts, and return the exit code. `emit` receives each output line.
 
@@ -136,6 +139,8 @@ def follow(
         on_restrictions(follower.list_assumptions())
         return follower.report_verdict([f"stopped after line {follower.line:,}"])
     follower.finish()
+    for line in () if follower.output.violations else format_unread_options(follower.stats, options, restate):
+        emit(line)
     exit_code = follower.report_verdict([])
     on_restrictions(follower.list_restrictions() if exit_code == HOLDS else follower.list_assumptions())
     return exit_code
@@ -169,6 +174,19 @@ def parse_lines(form: LogFormat, lines: Iterable[Line]) -> Iterator[Entry]:
         match = re.search(expression, line, re.ASCII) if len(line) <= MAX_MATCHED_LENGTH else None
         context = line if form.layout.has_sequence else ""
         yield number, groups_to_record(match.groupdict(), context) if match else skip(line, form.layout.words)
+
+
+def add_parser_shape(form: LogFormat, sample: list[Line], lines: list[Line], options: ReadOptions) -> LogFormat:
+    """Add new lines to a `sample` that is still small, and return the format of --parser with its records' shape."""
+    if len(sample) >= SAMPLE_LINES // 10 and form.layout.shape:
+        return form
+    sample[SAMPLE_LINES // 10 :] = lines[:SAMPLE_LINES]
+    return replace(form, layout=detection.add_shape(form.layout, parse_lines(form, sample), options))
+
+
+def format_unread_options(stats: ReadStats, options: ReadOptions, restate: Restate) -> list[str]:
+    """Return the commands for the lines that could be records."""
+    return format_readings(Choice("", list_unread_options(LogSurvey([], options, [stats]))).list_readings(restate))
 
 
 class _Read(NamedTuple):
@@ -252,7 +270,10 @@ class _Follower:
             self.reads.append(_Read(time.monotonic(), self.line))
             if self.form.format == SPANS or (not self.stats.events and self._begins_with_spans()):
                 self._read_spans()
-            elif self.options.parser or self._update_format(lines):
+            elif self.options.parser:
+                self.form = add_parser_shape(self.form, self.sample, lines, self.options)
+                self._check_pending()
+            elif self._update_format(lines):
                 self._check_pending()
         self._analyse_window_if_due()
         while not lines and self.reads and self.reads[0].time < time.monotonic() - SEND_TIMEOUT:

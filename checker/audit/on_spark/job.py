@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import gc
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
 from typing import NamedTuple
 
-import numpy as np
 import pyarrow as pa
 from py4j.protocol import Py4JError  # type: ignore[import-untyped]
 from pyspark.errors import PySparkException
@@ -134,22 +133,8 @@ class _SparkEvents(NamedTuple):
     def rewrite(self, change: Callable[[pa.Table], pa.Table]) -> Events:
         return self._replace(blocks=self.blocks.map(lambda block: [block._replace(table=change(block.table))]))
 
-    def inspect(self, question: Callable[[pa.Table], pa.Table]) -> list[pa.Table]:
-        answers = self.blocks.map(lambda block: [block._replace(table=question(block.table))])
-        return [block.table for block in answers.collect()]
-
-    def drop(self, files: Collection[int]) -> Events:
-        reports = [report for report in self.reports if report["file"] not in files]
-        return self._replace(blocks=self.blocks.map(partial(_drop_files, list(files))), reports=reports)
-
     def audit(self, joined: Mapping[str, str], options: AuditOptions, done: set[str]) -> RowBatches:
         return audit_executions(self.blocks, sum_executions(self.reports, joined), options, done, self.progress)
-
-
-def _drop_files(files: list[int], block: Block) -> Iterator[Block]:
-    is_kept = ~np.isin(block.table["file"].to_numpy(), files)
-    if is_kept.any():
-        yield block._replace(table=block.table.filter(is_kept))
 
 
 def _digest_step_files(options: AuditOptions) -> list[FileDigest]:

@@ -161,8 +161,9 @@ def _convert_meaning(fields: Fields, meaning: str, layout: FieldLayout, shared: 
     column = F.coalesce(*converted) if converted else F.lit(None).cast("string")
     if fields.is_text and meaning == "key":
         tests.append(~F.coalesce(column.rlike(JSON_SURPRISE), F.lit(False)))
-    if fields.is_text and names and (meaning == "sequence" or any("." in name for name in names)):
-        tests.append(column.isNotNull())  # else the line may be an envelope around a record
+    is_needed = meaning == "sequence" or (meaning == "key" and layout.shape and layout.shape.key)
+    if fields.is_text and names and (is_needed or any("." in name for name in names)):
+        tests.append(column.isNotNull() | (not sources))  # else the line may be an envelope, or have another field
     return _Value(column, reduce(and_, tests))
 
 

@@ -68,7 +68,7 @@ def _list_counts(stats: ReadStats) -> dict[str, Any]:
 
 def _to_json(value: Any) -> Any:
     if isinstance(value, dict):
-        return {word: vars(tally) for word, tally in value.items()}
+        return {word: _to_json(one) for word, one in value.items()}
     if isinstance(value, set):
         return sorted(value - {None})
     return vars(value) if isinstance(value, LineTally) else value
@@ -89,7 +89,7 @@ def sum_statistics(logs: Sequence[Log], reports: Sequence[Report]) -> list[ReadS
     all_stats = [ReadStats(log) for log in logs]
     for report in sorted(reports, key=lambda report: report["line"]):  # words are listed as they first appear
         total = all_stats[report["file"]]
-        # The attributes of `ReadStats` are counts, sets, tallies of lines, or tallies by word.
+        # The attributes of `ReadStats` are counts, sets, tallies of lines, quotes, or tallies by word.
         for name, value in report["statistics"].items():
             so_far = getattr(total, name)
             if isinstance(so_far, int):
@@ -98,6 +98,8 @@ def sum_statistics(logs: Sequence[Log], reports: Sequence[Report]) -> list[ReadS
                 so_far.update(value)
             elif isinstance(so_far, LineTally):
                 _add_lines(so_far, LineTally(**value))
+            elif name == "quotes":
+                total.quotes = value | so_far
             else:
                 for word in (word for word in value if word in so_far or len(so_far) < MAX_WORDS):
                     _add_lines(so_far.setdefault(word, LineTally()), LineTally(**value[word]))
@@ -151,7 +153,7 @@ def _survey_one(log: Log, group: Group) -> ReadStats:
 
 def _list_tallies(stats: ReadStats) -> Iterator[LineTally]:
     yield from (stats.without_kind, stats.skipped)
-    for named in (stats.unknown, stats.other, stats.unusable):
+    for named in (stats.unknown, stats.other, stats.unusable, stats.suspects):
         yield from named.values()
 
 

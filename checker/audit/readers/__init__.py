@@ -2,7 +2,9 @@
 
 - `sources` finds the files and reads them (start here). `encodings` decodes lines, `detection` chooses the format,
   `folders`, `transaction_logs`, `part_files` and `row_order` are for tables in folders.
-  `rotation` orders other files, `date_order` their dates, and `read_stats` counts how much was understood.
+  `rotation` orders other files, `rotated_copies` mends them, and `date_order` settles their dates.
+- `read_stats` counts how much was understood, `record_shape` finds the unread lines that could be records, and
+  `exclusions` has the commands for these.
 - `ndjson`, `line_formats`, `sentences`, `csv_tables`, `console_records`, `json_documents`, `clock_lines`, `shiviz`
   and `text_lines` parse lines into dicts, which `records` converts to the table, and `conversions` column by column.
   `parquet_logs` and `precede_traces` give tables directly.

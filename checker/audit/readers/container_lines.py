@@ -18,6 +18,8 @@ MIN_DOCKER_PART_LENGTH = DOCKER_PART_BYTES // 4
 POSSIBLE_PART = rf'^\d{{4}}-\S+ std(?:out|err) P|^\{{"log":.{{{MIN_DOCKER_PART_LENGTH}}}'
 """Matches, in Python and in Java, every part but the last of a line, and some other long lines."""
 HEAD_LENGTH = 2**16
+CUT_SHORT = "(cut by the container runtime, and its last part is missing)"
+"""The placeholder for such a line. Its first parts may end in the middle of a number."""
 _CRI_LINE = re.compile(r"(?P<head>\d{4}-\d\d-\d\dT\S++ (?P<stream>stdout|stderr)) (?P<tag>[PF])(?::\S*+)?(?: |$)")
 _CONTAINER_LINE = re.compile(rf'^(?:\{{"log":|{_CRI_LINE.pattern})', re.MULTILINE)
 
@@ -29,11 +31,11 @@ def has_container_lines(text: str) -> bool:
 
 @dataclass
 class _Unfinished:
-    """The texts of the parts so far, their total length, and the last part as it was logged, with its line."""
+    """The texts of the parts so far, their total length, and the line of the last one."""
 
     texts: list[str] = field(default_factory=list)
     length: int = 0
-    last: tuple[int, str] = (0, "")
+    last: int = 0
 
 
 class PartJoiner:
@@ -53,8 +55,8 @@ class PartJoiner:
         return "\n".join(self._take(number, line) for number, line in enumerate(block.split("\n"), first))
 
     def list_unfinished(self) -> list[tuple[int, str]]:
-        """Return the number of each line whose last part is missing, and its parts so far, marked as unfinished."""
-        return sorted((parts.last[0], self._rebuild(parts, parts.last[1])) for parts in self._streams.values())
+        """Return the number of each line whose last part is missing, with its placeholder."""
+        return sorted((parts.last, CUT_SHORT) for parts in self._streams.values())
 
     def _take(self, number: int, line: str) -> str:
         is_candidate = self._streams or len(line) > MIN_DOCKER_PART_LENGTH or " P" in line
@@ -64,7 +66,7 @@ class PartJoiner:
         if is_last and stream not in self._streams:
             return line
         parts = self._streams.setdefault(stream, _Unfinished())
-        parts.length, parts.last = parts.length + len(text), (number, line)
+        parts.length, parts.last = parts.length + len(text), number
         if parts.length <= self._max_length:
             parts.texts.append(text)
         return self._rebuild(self._streams.pop(stream), line) if is_last else ""

@@ -25,7 +25,16 @@ from .encodings import Line, split_block
 from .fields import FIELD_NAMES, FieldLayout, normalise_name
 from .line_formats import unwrap_record
 from .nested_lists import open_lists
-from .records import BATCH_SIZE, Entry, Skipped, build_events_table, normalise_table, skip_line
+from .records import (
+    BATCH_SIZE,
+    Entry,
+    Skipped,
+    build_events_table,
+    build_suspect_rows,
+    find_unread_rows,
+    normalise_table,
+    skip_line,
+)
 from .sequence_fields import is_counter, is_log_position, split_compound
 from .vocabulary import Vocabulary
 
@@ -102,7 +111,8 @@ def _is_event(cells: list[str], rows: list[list[str]], words: Vocabulary) -> boo
 def _may_be_header(names: list[str], known_count: int, separator: str, words: Vocabulary) -> bool:
     if separator == " ":  # prose has such words too, so all must be known
         return known_count == len(names) > 2
-    has_position = len(names) == 2 and all(map(str.isidentifier, names)) and not set(names).isdisjoint(words.sought[:1])
+    is_plain = all(name.isidentifier() or name in words.sought for name in names)
+    has_position = is_plain and any(normalise_name(name) in map(normalise_name, names) for name in words.sought[:1])
     return known_count > 1 or len(names) > 2 or has_position
 
 
@@ -190,7 +200,10 @@ def parse_blocks(
         else:
             nulls = pa.nulls(cells.num_rows, pa.string())
             table = pa.table({name: cells[name] if name in header.names else nulls for name in layout.names})
-            yield normalise_table(table, first + np.arange(cells.num_rows), file, default, layout)
+            events = normalise_table(table, first + np.arange(cells.num_rows), file, default, layout)
+            rows = np.array(find_unread_rows(events, layout), np.int64)
+            unread = zip((first + rows).tolist(), cells.take(rows).to_pylist() if len(rows) else [], strict=True)
+            yield pa.concat_tables([events, *build_suspect_rows(unread, layout, file, default)])
 
 
 def read_cells(header: CsvHeader, blocks: Iterable[Line]) -> Iterator[tuple[pa.Table | None, int, Iterable[Line]]]:

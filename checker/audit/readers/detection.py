@@ -13,9 +13,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import islice
+from pathlib import Path
 from typing import Any, NamedTuple
 
-from precede.checker.spark.hdfs import HdfsPath
 from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from ..tables import MAX_TEXT_LENGTH, format_option, shorten
@@ -37,6 +37,7 @@ from .fields import LINE, STANDARD_LAYOUT, STATEMENT_KIND, TEMPLATE, TIMESTAMP, 
 from .message_fields import MIN_COUNTER_VALUES
 from .nested_lists import infer_nested_layout, open_lists, read_item
 from .node_console import NODE_MARKER
+from .record_shape import learn_shape
 from .records import Entry, Skipped
 from .sentences import parse_sentence_line
 from .sequence_fields import has_record_mark, to_group_name
@@ -96,9 +97,9 @@ class ReadOptions:
     words: Vocabulary = field(default_factory=Vocabulary)  # the verbs for send, receive and deliver
     format: str | None = None  # that of --format; None: detect it
     piped: set[LogPath] = field(default_factory=set)
-    """Temporary copies of standard input and of pipes."""
-    fetched: dict[LogPath, HdfsPath] = field(default_factory=dict)
-    """Maps each copy that `sources.fetch` made to its original."""
+    """Temporary copies, in the folder `scratch`: of standard input, of pipes, and of the `originals`."""
+    scratch: Path | None = None
+    originals: dict[LogPath, LogPath] = field(default_factory=dict)  # by their copies; see `rotated_copies`
     left_out: set[LogPath] = field(default_factory=set)
     """The files that `notes` and `doubts` mention."""
     unread: list[str] = field(default_factory=list)
@@ -109,14 +110,12 @@ class ReadOptions:
     """How paths name processes, such as "path 2" for --field 'process=(path 2)' (see `process_names`)."""
     processes: Mapping[str, str] = field(default_factory=dict)
     """The process that the user has stated for each pattern of files (--process)."""
-    unreadable: dict[LogPath, str] = field(default_factory=dict)
-    """The entry of `doubts` for each file that could not be read."""
-    unrelated: list[str] = field(default_factory=list)
-    """The files that were left out because they mention nothing of the log (see `unrelated_files`)."""
+    unreadable: list[LogPath] = field(default_factory=list)
+    """The files of `doubts` that could not be read."""
 
     def name(self, path: LogPath) -> str:
         """Return the name of a log in the report."""
-        return escape_name(path.name if path in self.piped else str(self.fetched.get(path, path)))
+        return escape_name(str(self.originals.get(path) or (path.name if path in self.piped else path)))
 
 
 def escape_name(name: str) -> str:
@@ -369,10 +368,16 @@ def _describe_parser(options: ReadOptions) -> str:
     return f"a --parser with {groups}{partition}"
 
 
+def add_shape(layout: FieldLayout, entries: Iterable[Entry], options: ReadOptions) -> FieldLayout:
+    """Return the layout with the shape of the records among the first `entries` of a log."""
+    return replace(layout, shape=learn_shape(open_lists(entries, layout), layout, options.fields.get("key")))
+
+
 def _infer_entry_layout(entries: Iterable[Entry], options: ReadOptions) -> FieldLayout:
+    entries = list(entries)
     parsed = [record for _, record in entries]
     records = [record for record in parsed if isinstance(record, dict)]
-    layout = infer_nested_layout(records, options.fields, options.words)
+    layout = add_shape(infer_nested_layout(records, options.fields, options.words), entries, options)
     # Records without a kind may pass as unrelated output only if most lines could be parsed at all.
     return layout if 2 * len(records) > len(parsed) else replace(layout, has_other_output=False)
 

@@ -54,6 +54,9 @@ class FieldSample:
             *self.fields["leading"], last = map(self._resolve_name, split_compound(position))
             has_all = all(name in self.values for name in self.fields["leading"])
             self.fields["sequence"] = [last if has_all else position]
+        if words.aliases:  # a name that this log has comes first
+            names = [*self.fields["sequence"], *map(self._resolve_name, words.aliases)]
+            self.fields["sequence"] = sorted(names, key=lambda name: name not in self.values)
         self.key = self.fields.pop("key", None)  # the key may have another meaning too, such as the partition
         if self.key and self.key[0] not in self.values:
             parts = list(map(self._resolve_name, split_compound(self.key[0])))

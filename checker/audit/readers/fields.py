@@ -21,7 +21,7 @@ from datetime import date, time
 from decimal import Decimal
 from difflib import get_close_matches
 from functools import lru_cache
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 from uuid import UUID
 
 import numpy as np
@@ -30,10 +30,13 @@ from precede.checker.support.errors import UsageError
 from ..tables import shorten
 from .vocabulary import Vocabulary
 
+if TYPE_CHECKING:
+    from .record_shape import RecordShape
+
 CONTAINER, TIMESTAMP = "(container)", "(time stamp)"
 """The pseudo-fields in which readers store the container name and the timestamp that prefix a line."""
 LINE = "(line)"
-"""The pseudo-field for a whole line: among the examples of a layout, and in a record of `text_lines`."""
+"""The pseudo-field for a whole line: among the examples of a layout, and in a record that was found in text."""
 STATEMENT, STATEMENT_KIND, TEMPLATE = "(statement)", "(kind)", "(template)"
 """The pseudo-fields of `text_lines`. The first has four parts, with tabs between them: the line's template, its values
 that may name a stream, its step, and its data. The last is for --field, and has the first two of these. The second is
@@ -136,6 +139,7 @@ class FieldLayout:
     folders: FolderFields = field(default_factory=FolderFields)
     lacks_resources: bool = False  # of spans; see `SpanFacts`
     date_order: str | None = None  # whether the day or the month comes first; see `date_order`
+    shape: RecordShape | None = field(default=None, compare=False, repr=False)  # that of the first records
 
     @property
     def names(self) -> list[str]:

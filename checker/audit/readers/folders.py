@@ -20,10 +20,13 @@ from precede.checker.spark.remote_files import LogPath, RemoteFolder, to_pure_pa
 from precede.checker.support.errors import EnvironmentProblem
 from ..tables import list_some
 from .detection import ReadOptions, escape_name
+from .rotated_copies import find_twins
 from .transaction_logs import require_live_files
 
 SIDECAR = re.compile(r"\..*\.(crc|sw[a-p])|\.#.*|\.DS_Store|_(common_)?metadata|_SUCCESS", re.DOTALL)
 """Matches the names of files that Hadoop, macOS and editors keep beside the real ones."""
+DOCKER_METADATA = re.compile(r"[0-9a-f]{64}/(?:(?:config\.v2|hostconfig)\.json|hostname|hosts|resolv\.conf.*)")
+"""Matches the folder and the name of the files that Docker keeps beside the log of a container."""
 APPLE_DOUBLE = b"\0\5\x16\7"
 """The first bytes of the files "._NAME", in which macOS keeps metadata."""
 UNFINISHED_SUFFIX = "._COPYING_"
@@ -77,6 +80,8 @@ def list_files(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) ->
             raise EnvironmentProblem(f"{path}: a folder without logs")
         for file, names in found.items():
             below[file] = min(names, below.get(file, names), key=len)
+    for twin in find_twins(list(below)):
+        del below[twin]
     places = {file: find_table(file) for file in below}
     parts = _list_parts(below, places)
     files = _drop_hidden(below, {places[file].table for file in parts}, reading)
@@ -173,8 +178,8 @@ def _walk(folder: Path, given: Iterable[Path], reading: ReadOptions) -> Iterator
 
 
 def _is_sidecar(path: LogPath) -> bool:
-    """Return whether a file is metadata that Hadoop, macOS or an editor keeps beside other files."""
-    if SIDECAR.fullmatch(path.name):
+    """Return whether a file is metadata that Hadoop, Docker, macOS or an editor keeps beside other files."""
+    if SIDECAR.fullmatch(path.name) or DOCKER_METADATA.fullmatch("/".join(_split_path(path)[-2:])):
         return True
     if path.name.startswith("._"):
         with suppress(OSError), path.open("rb") as file:

@@ -19,7 +19,7 @@ from .encodings import split_block
 from .fields import FieldLayout
 from .line_formats import parse_json_line, read_entries
 from .nested_lists import open_lists
-from .records import MAX_DEPTH, build_events_table, normalise_table
+from .records import MAX_DEPTH, build_events_table, build_suspect_rows, find_unread_rows, normalise_table
 
 ANY_OBJECT = pa.struct([])
 """The type of a field that holds an object with unknown keys: a vector clock."""
@@ -41,7 +41,11 @@ def parse_block(block: str, first_line: int, layout: FieldLayout, file: int, def
     if fast is None:
         entries = read_entries(parse_json_line, split_block(first_line, block), layout.words)
         return build_events_table(open_lists(entries, layout), layout, file, default)
-    return normalise_table(*fast, file, default, layout)
+    events = normalise_table(*fast, file, default, layout)
+    numbers = fast[1][find_unread_rows(events, layout)].tolist()
+    lines = block.split("\n") if numbers else []
+    unread = read_entries(parse_json_line, ((at, lines[at - first_line]) for at in numbers), layout.words)
+    return pa.concat_tables([events, *build_suspect_rows(unread, layout, file, default)])
 
 
 def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tuple[pa.Table, Any] | None:

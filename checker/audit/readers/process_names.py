@@ -21,6 +21,10 @@ DATE_IN_NAME = re.compile(r"[-._]20\d\d[-_]?[01]\d[-_]?[0-3]\d(?:[-_T]?\d+)*")
 COMPRESSED = rf"(?:{'|'.join(map(re.escape, COMPRESSION_SUFFIXES))})$"
 _ROTATION_INDEX = re.compile(r"(?<=\.log)\.\d+$")
 """Matches the index of `app.log.2`. Elsewhere, as in `worker.out.2`, the number may name a process."""
+_KUBERNETES_LOG = re.compile(
+    r"(?:^|/)(?:([^/_]+_[^/_]+_[0-9a-f-]{4,}/[^/]+)/\d+|([^/_]+_[^/_]+_[^/_]+)-[0-9a-f]{64})\.log[^/]*$"
+)
+"""Matches NAMESPACE_POD_UID/CONTAINER/RESTART.log and POD_NAMESPACE_CONTAINER-ID.log, with the container as a group."""
 
 
 class ProcessNames:
@@ -76,17 +80,21 @@ class ProcessNames:
         return name_by_whole_path(file, names) if self._kind == "path" else self._guess(to_pure_path(file))
 
     def _guess(self, path: PurePath) -> str:
-        """Name a process after its file, with as many folders as tell it from the others.
-
-        Kubernetes, for one, writes POD/CONTAINER/0.log.
-        """
+        """Name a process after its file, with as many folders as tell it from the others."""
+        if container := _name_container(path):
+            return container
         *folders, name = next((ending for ending in _list_endings(path) if self._endings[ending] == 1), path.parts)
         return "/".join([*folders, PurePath(_strip_rotation(name)).stem]) if folders else _strip_name(name)
 
 
 def name_by_whole_path(file: LogPath, path_names: Sequence[str]) -> str:
-    """Return a name that a file shares only with its rotated versions."""
-    return "/".join([*reversed(path_names[1:]), _strip_rotation(file.name)])
+    """Return a name that a file shares only with its rotated versions, and with the restarts of its container."""
+    return _name_container(to_pure_path(file)) or "/".join([*reversed(path_names[1:]), _strip_rotation(file.name)])
+
+
+def _name_container(path: PurePath) -> str | None:
+    match = _KUBERNETES_LOG.search(path.as_posix())
+    return match and (match[1] or match[2])
 
 
 def _strip_rotation(name: str) -> str:

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -23,16 +23,18 @@ from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.errors import UsageError
 from ..execution import list_distinct
 from ..tables import BROKEN, IGNORED, OTHER, SEND, UNCLEAR, UNUSABLE_BITS, format_option, list_some, shorten
-from .detection import SPANS, escape_name
+from .detection import PARQUET, SPANS, escape_name
 from .fields import LINE, FieldLayout, to_string, unknown_field_error
 from .nested_lists import list_known_fields
 from .sequence_fields import guess_sequence_field
 from .shiviz import GROUP_FIELDS
 from .sources import Log, ReadOptions
 
-STATS_COLUMNS = ["file", "line", "kind", "word", "unusable", "process", "execution", "key"]
+STATS_COLUMNS = ["file", "line", "kind", "word", "unusable", "process", "execution", "key", "text"]
 MAX_LISTED_LINES = 5
 MAX_WORDS = 20
+NULL = "null"
+"""The word by which --other excludes the rows of a Parquet file or DataFrame whose position is null."""
 ONE_PROCESS_HINT = "all events are of one process; name the field that tells processes apart with --field process=NAME"
 
 
@@ -52,6 +54,14 @@ class LineTally:
         more = f" and {self.count - len(self.first):,} more" if self.count > len(self.first) else ""
         noun = "lines" if self.count > 1 else "line"
         return f"{noun} {', '.join(map(str, self.first))}{more}"
+
+
+class Suspect(NamedTuple):
+    """The lines that could be records and that --other excludes by one `word`, with the `text` of the first."""
+
+    word: str
+    lines: LineTally
+    text: str
 
 
 @dataclass
@@ -74,6 +84,8 @@ class ReadStats:
     unknown: dict[str, LineTally] = field(default_factory=dict)
     other: dict[str, LineTally] = field(default_factory=dict)
     unusable: dict[str, LineTally] = field(default_factory=dict)
+    suspects: dict[str, LineTally] = field(default_factory=dict)  # by their words; see `record_shape`
+    quotes: dict[str, str] = field(default_factory=dict)  # the first of these lines for each word
     processes: set[str] = field(default_factory=set)
     """At most two process names from each batch: enough to tell whether the log has only one process."""
     executions: set[str] = field(default_factory=set)
@@ -91,7 +103,12 @@ class ReadStats:
         self.messages += int(((kinds > OTHER) & ~is_other).sum())
         if self.log.form.layout.sampled_fields("kind") and not self.log.form.layout.sampled_fields("clock"):
             self.without_kind.add(lines[is_other & np.asarray(pc.is_null(rows["word"]))])
-        self.skipped.add(lines[kinds == IGNORED])
+        has_word = np.asarray(pc.is_valid(rows["word"]))
+        self.skipped.add(lines[(kinds == IGNORED) & ~has_word])
+        if (is_suspect := (kinds == IGNORED) & has_word).any():
+            self._add_suspects(rows.filter(is_suspect).sort_by("line"))
+        if self.log.format == PARQUET and self.log.form.layout.has_sequence:  # all its rows have one shape
+            self.suspects.setdefault(NULL, LineTally()).add(lines[(kinds == OTHER) & ~has_word])
         if is_other.any():
             self._add_words(self.unknown, rows["word"].filter(kinds == UNCLEAR), lines[kinds == UNCLEAR])
             self._add_words(self.other, rows["word"].filter(kinds == OTHER), lines[kinds == OTHER])
@@ -103,6 +120,23 @@ class ReadStats:
         if len(self.processes) < 2:
             self.processes.update(list_distinct(rows["process"]).drop_null()[:2].to_pylist())
             self.executions.update(list_distinct(rows["execution"]).to_pylist())
+
+    def _add_suspects(self, rows: pa.Table | pa.RecordBatch) -> None:
+        for word in pc.unique(rows["word"]).to_pylist():
+            if word in self.suspects or len(self.suspects) < MAX_WORDS:
+                own = rows.filter(pc.equal(rows["word"], word))
+                self.suspects.setdefault(word, LineTally()).add(np.asarray(own["line"]))
+                self.quotes.setdefault(word, own["text"][0].as_py())
+
+    def list_suspects(self) -> list[Suspect]:
+        """Return the lines that could be records. With --follow, later lines may have shown that some are steps."""
+        layout = self.log.form.layout
+        harmless = {*(layout.shape.steps if layout.shape else ()), *layout.words.custom.keys() & {NULL}}
+        null_row = f"{'|'.join(layout.words.sought[:1])}={NULL}"
+        suspects = [
+            Suspect(word, one, self.quotes.get(word, null_row)) for word, one in self.suspects.items() if one.count
+        ]
+        return sorted((one for one in suspects if one.word not in harmless), key=lambda one: one.lines.first)
 
     def _add_words(self, tallies: dict[str, LineTally], words: pa.Array, lines: Any) -> None:
         """Tally the `lines` of each verb that the vocabulary does not know."""
@@ -136,6 +170,10 @@ class ReadStats:
         if self.unknown:
             advice = "say what they mean with --send, --receive, --deliver or --other"
             yield f"{name}: unknown words for what happens to a message: {format_word_lines(self.unknown)}; {advice}"
+        for word, lines, text in self.list_suspects():
+            remedy = f", or else give {format_option('--other', word)}" if word else ", or else remove them"
+            advice = f"if such lines are records, mend them or read them with --deliver or --parser{remedy}"
+            yield f"{name}: line {lines.first[0]:,} could be a record, but was not read: `{text}`; {advice}"
         yield from (f"{name}: {reason}" for reason in layout.incomplete_reasons)
 
     def as_json(self, file: str) -> dict[str, Any]:

@@ -11,6 +11,7 @@ look like one. Above it are SEND, DELIVER, RECEIVE, and UNCLEAR for an event wit
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Sequence
 from functools import reduce
 from itertools import filterfalse
@@ -48,6 +49,11 @@ BATCH_SIZE = 50_000
 MAX_DEPTH = 3
 NO_OUTCOME = -1
 """In place of an `Outcome`, for a row that says nothing about success or failure."""
+STACK_TRACE = re.compile(
+    r"""\s++(?:at \D.*(?:\)|:\d+|:line \d+)$|File ")|    [\w. =]++\(|(?:Caused by: |Exception in thread \S++ )?"""
+    r"[\w.$]{0,200}(?:Error|Exception)(?::|$)"
+)
+"""Matches a frame or the head of a stack trace in Java, Python, JavaScript or .NET."""
 
 Converter = Callable[[pa.ChunkedArray], pa.ChunkedArray]
 
@@ -57,7 +63,8 @@ class Skipped(NamedTuple):
 
     reason: str | None = None
     may_report_failure: bool = False  # only with --sequence
-    unselected: Record | None = None  # the record that the line would be if --deliver or --parser selected it
+    text: str = ""  # the line, if it may still be a record (see `record_shape`)
+    position: str | None = None  # the one that a reader of text has found in it
 
 
 Entry = tuple[int, Record | Skipped]
@@ -68,14 +75,16 @@ def skip_line(line: str, words: Vocabulary) -> Skipped:
     """Return the `Skipped` entry for an unparsable line, with a reason if the line looks like an event."""
     if line == TOO_LONG:
         return Skipped(f"a line of more than {MAX_LINE_LENGTH // 2**20} MiB")
-    if not line.startswith("#") and (words.find_verb(line) or has_record_mark(line, words.record_marks)):
+    has_verb = words.find_verb(line) and not STACK_TRACE.match(line)
+    if not line.startswith("#") and (has_verb or has_record_mark(line, words.record_marks)):
         return Skipped(f"looks like an event, but has another form: {tables.shorten(line.strip())}")
     return pass_over(line, words)
 
 
 def pass_over(line: str, words: Vocabulary) -> Skipped:
     """Return the entry for a line that is no event. With --sequence, it may still tell of a failed attempt."""
-    return Skipped(may_report_failure=words.ignores_payloads and bool(ALARM.search(line, 0, MAX_SCANNED_LENGTH)))
+    may_report_failure = words.ignores_payloads and bool(ALARM.search(line, 0, MAX_SCANNED_LENGTH))
+    return Skipped(None, may_report_failure, line)
 
 
 def flatten_record(record: Record, depth: int = MAX_DEPTH) -> Record:
@@ -96,13 +105,35 @@ def build_events_table(entries: Iterable[Entry], layout: FieldLayout, file: int,
     for batch in take_batches(entries, BATCH_SIZE):
         records = [record for _, record in batch if isinstance(record, dict)]
         lines = [line for line, record in batch if isinstance(record, dict)]
-        parts.append(normalise_table(_tabulate(records, layout), lines, file, default, layout))
+        rows = normalise_table(_tabulate(records, layout), lines, file, default, layout)
         skipped = [(line, one) for line, one in batch if isinstance(one, Skipped)]
-        if plain := [(line, one) for line, one in skipped if not one.unselected]:
-            parts.append(_build_skipped_rows(plain, file, default))
-        if unselected := [(line, one) for line, one in skipped if one.unselected]:
-            parts.append(_build_unselected_rows(unselected, layout, file, default))
+        unread: list[Entry] = [(lines[row], records[row]) for row in find_unread_rows(rows, layout)]
+        parts += [rows, _build_skipped_rows(skipped, file, default)] if skipped else [rows]
+        parts += build_suspect_rows([*unread, *skipped], layout, file, default)
     return pa.concat_tables(parts)
+
+
+def find_unread_rows(events: pa.Table, layout: FieldLayout) -> list[int]:
+    """Return the indices of the `EVENTS` that lack their position, id or key, and that no known verb explains."""
+    if not layout.shape:
+        return []
+    kind = events["kind"].to_numpy()
+    is_unread = ((kind == OTHER) | (kind == IGNORED)) & ~is_valid(events["message"])
+    if is_unread.any():
+        is_unread &= ~is_valid(events["word"]) | (to_kinds(events["word"], layout.words) == UNCLEAR)
+    if layout.shape.key:
+        is_unread |= ((kind == DELIVER) | (kind == RECEIVE)) & ~is_valid(events["key"])
+    return list(np.flatnonzero(is_unread).tolist())
+
+
+def build_suspect_rows(unread: Iterable[Entry], layout: FieldLayout, file: int, default: str) -> list[pa.Table]:
+    """Return a further ignored row of `EVENTS` for each entry that could be a record, with its `word` and `text`."""
+    rows = []
+    for line, entry in unread:
+        if layout.shape and (suspect := layout.shape.examine(entry)):
+            word, text = suspect
+            rows.append({"execution": default, "kind": IGNORED, "file": file, "line": line, "word": word, "text": text})
+    return [pa.Table.from_pylist(rows, EVENTS)] if rows else []
 
 
 def _tabulate(records: list[Record], layout: FieldLayout) -> pa.Table:
@@ -114,16 +145,6 @@ def _tabulate(records: list[Record], layout: FieldLayout) -> pa.Table:
         for name in layout.fields[meaning]:
             columns[name] = to_arrow_array([record.get(name) for record in records], meaning)
     return pa.table(columns)
-
-
-def _build_unselected_rows(lines: list[tuple[int, Skipped]], layout: FieldLayout, file: int, default: str) -> pa.Table:
-    """Return the rows of ignored lines that keep their fields, for `sequences.unselected`."""
-    fields = _tabulate([one.unselected or {} for _, one in lines], layout)
-    rows = normalise_table(fields, [line for line, _ in lines], file, default, layout)
-    ignored = _build_skipped_rows(lines, file, default)
-    for name in ("kind", "unusable"):
-        rows = rows.set_column(EVENTS.get_field_index(name), EVENTS.field(name), ignored[name])
-    return rows
 
 
 def _build_skipped_rows(lines: list[tuple[int, Skipped]], file: int, default: str) -> pa.Table:

@@ -57,7 +57,7 @@ class SequenceSample(FieldSample):
 
     def layout(self) -> FieldLayout:
         """Assign fields to the meanings that tell whose record it is, and what its position counts within."""
-        [position] = self.fields["sequence"]
+        position = self.fields["sequence"][0]
         self.fields["clock"] = []
         others = () if self.fields.get("leading") else self.values  # the user's parts are all that there are
         self.fields["epoch"] = sequence_fields.find_epoch(position, others)
@@ -136,7 +136,7 @@ class SequenceSample(FieldSample):
 
         Nor is a part of the position, such as the `t` in MongoDB's timestamp, the time at which the consumer took it.
         """
-        [position], keys = self.fields["sequence"], () if meaning == "partition" else self.key or ()
+        position, keys = self.fields["sequence"][0], () if meaning == "partition" else self.key or ()
         names = (name for name in super()._candidates(meaning) if name not in keys)
         names = (name for name in names if not self._is_only_in_other_output(name, meaning))
         return [name for name in names if not (name.startswith(f"{position}.") or PAYLOAD.search(name))]

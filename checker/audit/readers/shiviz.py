@@ -9,19 +9,17 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from itertools import chain, islice
 
 from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from ..tables import shorten
 from .encodings import is_status_line
 from .failure_fields import ALARM, LEVEL, is_error_field, is_level_field
-from .fields import FIELD_NAMES, STANDARD_LAYOUT, FieldLayout, Record, guess_key_field, is_partition
+from .fields import FIELD_NAMES, LINE, STANDARD_LAYOUT, FieldLayout, Record, guess_key_field, is_partition
 from .records import Entry, Skipped, pass_over, skip_line
 from .regex_process import WHOLE_LINE, run_regex
 from .sequence_fields import UNNAMED_CONSUMER, counts_within_partition, split_compound, to_group_name
 from .text_fields import find_time
-from .unmatched_lines import HEAD_LINES, UnmatchedReader
 from .vocabulary import MAX_SCANNED_LENGTH, Vocabulary
 
 MAX_REGEX_LENGTH = 10_000
@@ -175,10 +173,7 @@ def read_entries(
     """
     expression, delimiter = parser
     has_ids = "(?P<kind>" in expression  # with clocks instead, a line that mentions a send may be any event's text
-    matches = run_regex(path, expression, delimiter, seconds, skip, keeps_lines=words.ignores_payloads)
-    head = list(islice(matches, HEAD_LINES))
-    unmatched = UnmatchedReader(head, words) if words.sought and words.ignores_payloads else None
-    for run, line, content in chain(head, matches):
+    for run, line, content in run_regex(path, expression, delimiter, seconds, skip, words.ignores_payloads):
         execution = {"execution": f"{default}: {run}" if run else default}
         if not isinstance(content, str):
             text = content.pop(WHOLE_LINE, "")
@@ -188,10 +183,7 @@ def read_entries(
         elif words.sought and content.startswith("% ") and "at offset" in content:  # kcat has lost or garbled a record
             yield line, Skipped(f"a damaged record: {shorten(content.strip())}")
         else:
-            skipped = skip_line(content, words) if has_ids else pass_over(content, words)
-            if unmatched and not skipped.reason and (groups := unmatched.find_groups(content)):
-                skipped = skipped._replace(unselected=execution | groups_to_record(groups, content))
-            yield line, skipped
+            yield line, skip_line(content, words) if has_ids else pass_over(content, words)
 
 
 def groups_to_record(groups: Mapping[str, str | None], line: str = "") -> Record:
@@ -209,4 +201,4 @@ def groups_to_record(groups: Mapping[str, str | None], line: str = "") -> Record
         record[LEVEL] = "warning"
     if "time" not in record and (time := find_time(line)[0]):
         record["time"] = time
-    return record
+    return record | {LINE: line} if line else record

@@ -9,7 +9,6 @@ another file, so `read_spans` converts all files of spans together, ahead of the
 
 from __future__ import annotations
 
-import os
 import re
 import shutil
 import sys
@@ -18,15 +17,13 @@ from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, field, replace
 from functools import reduce
-from itertools import groupby, islice
+from itertools import chain, groupby, islice
 from pathlib import Path
 
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from precede.checker.spark.hdfs import COPY_CHUNK_BYTES, HdfsPath
 from precede.checker.spark.remote_files import LogPath, RemoteFolder, locate, to_pure_path
-from precede.checker.spark.storage import StoragePath
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.garbage_collection import collect_garbage_rarely
@@ -39,13 +36,14 @@ from .folders import PART_NAME, FoundFile, TablePart, find_table, list_files
 from .nested_lists import infer_nested_layout, list_known_fields
 from .process_names import ProcessNames
 from .records import Entry, build_events_table
+from .rotated_copies import join_cut_lines
 from .span_files import NoSpansError, SpanFile, read_span_file
 from .span_interpretation import build_events
 from .span_survey import SpanSurvey
 from .span_tables import has_repeated_ids
 from .transaction_logs import advise_dataframe, name_spark_format
 
-__all__ = ["Log", "ReadOptions", "fetch", "find_logs", "read_all", "read_log", "read_log_or_skip"]
+__all__ = ["Log", "ReadOptions", "find_logs", "read_all", "read_log", "read_log_or_skip"]
 
 MAX_LOGS = 100_000
 NON_LOG_SUFFIXES = {
@@ -54,7 +52,7 @@ NON_LOG_SUFFIXES = {
     *(".properties", ".pid", ".lock", ".md5", ".sha256", ".db", ".db-wal", ".db-shm"),
 }
 """Files in a folder with these suffixes are skipped: a manual or program may have lines that look like events."""
-NON_LOG_STEMS = ("readme", "license", "notes", "makefile", "dockerfile")
+NON_LOG_NAMES = ("README", "README.txt", "LICENSE", "LICENSE.txt", "Makefile", "Dockerfile")
 DATE_UNITS = ("year", "month", "week", "day", "hour", "minute")
 DATE_IN_PATH = re.compile(r"(?<![0-9a-f])20\d\d[-_/]?[01]\d[-_/]?[0-3]\d(?:[-_T]?\d+)*")
 
@@ -68,7 +66,7 @@ class Log:
     form: LogFormat  # its format, with the meaning of each field
     default: str  # the name of the execution for events that name none
     inside: bool = False  # whether it was found in a folder, and not named by the user
-    original: HdfsPath | None = None  # its location on HDFS, if `path` is a copy
+    original: LogPath | None = None  # if `path` is a copy
     events: pa.Table | None = field(default=None, compare=False)
     """Its `EVENTS` rows if they are read already, as those of spans are, together with the other logs of spans."""
     current_file: str | None = None
@@ -87,7 +85,7 @@ class Log:
     """Whether its own path or that of its table names its process, and the user has not said so."""
 
     @property
-    def place(self) -> LogPath | StoragePath:
+    def place(self) -> LogPath:
         """The log's original location; `path` may be a temporary copy."""
         return self.original or self.path
 
@@ -97,29 +95,12 @@ class Log:
         return self.form.format
 
 
-def fetch(place: HdfsPath, folder: Path, reading: ReadOptions) -> Path:
-    """Copy a log or a folder of logs from HDFS into `folder`, and return the copy. Raises EnvironmentProblem."""
-    status = place.status()
-    if status is None or ".." in (place.server, place.name):
-        raise EnvironmentProblem(f"{place}: no such log")
-    copy = folder.joinpath(place.server.replace(":", "-"), *place.path.parts[1:])
-    (copy if status.isdir else copy.parent).mkdir(parents=True, exist_ok=True)
-    if status.isdir:
-        for entry in place.iterdir():
-            fetch(entry, folder, reading)
-    else:
-        with copy.open("wb") as file:
-            shutil.copyfileobj(place.reader(), file, COPY_CHUNK_BYTES)
-        os.utime(copy, ns=(status.modification_time * 10**6,) * 2)  # a resumed audit compares it
-    reading.fetched[copy] = place
-    return copy
-
-
 @contextmanager
 def locate_logs(logs: Sequence[str], reading: ReadOptions) -> Iterator[list[LogPath | RemoteFolder]]:
     """Provide the files and folders that paths and URLs name. A log is read twice, so - and pipes are copied."""
     paths = [locate(log) for log in logs]
     with temporary_folder() as folder:
+        reading.scratch = Path(folder)
         for index, (log, path) in enumerate(zip(logs, paths, strict=True)):
             if isinstance(path, Path) and (log == "-" or path.is_fifo()):
                 paths[index] = target = Path(folder, "stdin" if log == "-" else f"pipe-{index + 1}")
@@ -164,12 +145,14 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
     written = {file.part.table for file in files if file.part and PART_NAME.match(file.path.name)}
     common = _find_common_folders(files, reading)
     processes = ProcessNames([file.path for file in files], reading.naming, reading.processes)
+    copies = _copy_cut_files([file.path for file in files], reading)
     logs: list[Log] = []
     for file in (file for file in files if not file.part or file.path in shared):
         path, table = file.path, file.part.table if file.part else None
         is_stray = len(files) > 1 and _is_plainly_no_log(path) and path.is_file()  # as of the pattern `logs/*`
         with skip_if_unreadable(path, file.is_inside or is_stray, reading):
-            form = shared.get(path) or _detect_file(file, common, reading)
+            source = copies.get(path, path)
+            form = shared.get(path) or _detect_file(file._replace(path=source), common, reading)
             if len(files) == 1 and not file.is_inside:
                 table = None
             elif file.part and table not in written:
@@ -189,9 +172,10 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
             is_hidden = file.is_inside and path.name.startswith((".", "_"))
             if is_hidden and form.format != SPANS and len(form.layout.missing) > 1:
                 raise EnvironmentProblem(f"{path}: a hidden file without the fields of events")
-            original = reading.fetched.get(path)
-            default = reading.together or table or (path.name if names[path.name] == 1 else str(original or path))
-            log = Log(path, len(logs), form, detection.escape_name(default), inside=file.is_inside, original=original)
+            default = detection.escape_name(
+                reading.together or table or (path.name if names[path.name] == 1 else str(path))
+            )
+            log = Log(source, len(logs), form, default, inside=file.is_inside, original=reading.originals.get(source))
             log = replace(log, table=table, shares_layout=bool(shared.get(path)))
             logs.append(replace(log, path_names=path_names, is_process_guessed=is_guessed))
     if not logs:
@@ -201,6 +185,21 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
         option = f"--field 'process=({reading.naming})'"
         raise UsageError(f"{option} is for sends and deliveries without a field for their process")
     return logs
+
+
+def _copy_cut_files(paths: Sequence[LogPath], reading: ReadOptions) -> dict[LogPath, LogPath]:
+    """Return a mended copy of each file that begins or ends in the middle of a container's line."""
+    copies: dict[LogPath, LogPath] = {}
+    for path, text in join_cut_lines(paths) if reading.scratch else ():
+        # A copy keeps the last names of the path, which may tell its process.
+        copies[path] = copy = Path(
+            str(reading.scratch), str(len(copies)), *to_pure_path(path.absolute()).parts[1:][-3:]
+        )
+        copy.parent.mkdir(parents=True)
+        copy.write_text(text, encoding="utf-8", errors="replace")
+        reading.piped.add(copy)
+        reading.originals[copy] = path
+    return copies
 
 
 def _name_table(part: TablePart, layout: FieldLayout) -> str | None:
@@ -280,6 +279,7 @@ def _detect_table(
             with suppress(EnvironmentProblem, OSError):  # the audit reports it when it reads the file
                 records += part_files.read_first_records(path, form, fields[path], count)
     layout = infer_nested_layout(records, reading.fields, reading.words)
+    layout = detection.add_shape(layout, enumerate(records), reading)
     detected: dict[LogPath, LogFormat | None] = dict.fromkeys(shapes)
     for path, shape in shapes.items():
         form = forms[shape]
@@ -375,7 +375,7 @@ def skip_if_unreadable(path: LogPath, is_inside: bool, options: ReadOptions) -> 
         is_lost = not (_is_plainly_no_log(path) or isinstance(problem, NoSpansError))
         (options.doubts if is_lost else options.notes).append(f"left out: {message}")
         if is_lost:
-            options.unreadable[path] = options.doubts[-1]
+            options.unreadable.append(path)
         else:
             options.unread.append(message)
 
@@ -383,7 +383,7 @@ def skip_if_unreadable(path: LogPath, is_inside: bool, options: ReadOptions) -> 
 def _is_plainly_no_log(file: LogPath) -> bool:
     path = to_pure_path(file)
     is_marker = path.name.startswith((".", "_")) and not path.suffix  # such as .gitignore
-    return is_marker or path.suffix.lower() in NON_LOG_SUFFIXES or path.stem.lower() in NON_LOG_STEMS
+    return is_marker or path.suffix.lower() in NON_LOG_SUFFIXES or path.name in NON_LOG_NAMES
 
 
 def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = lambda text: None) -> pa.Table:
@@ -413,6 +413,8 @@ def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = l
         entries = json_documents.read_entries(log.path, log.form.layout)
     elif form.parser:
         entries = shiviz.read_entries(log.path, form.parser, reading.seconds, form.skip, reading.words, log.default)
+        head = list(islice(entries, SAMPLE_LINES))
+        form, entries = replace(form, layout=detection.add_shape(form.layout, head, reading)), chain(head, entries)
     else:
         entries = form.read_entries((line for block in blocks() for line in encodings.split_block(*block)), log.default)
     table = build_events_table(entries, form.layout, *origin)

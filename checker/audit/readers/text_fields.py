@@ -177,7 +177,10 @@ def list_sought(words: Vocabulary) -> list[str]:
 
 def scan_line(line: Line, words: Vocabulary) -> Scan:
     """Find all fields of a line. If it has no prose, that may be in a field such as `msg`, with further fields."""
-    scan = _scan_text(line[1].translate(_PUNCTUATION), words)
+    text = line[1].translate(_PUNCTUATION)
+    for alias in words.aliases:
+        text = re.sub(rf"(?i)\b{build_label(alias)}\b", lambda _: words.sought[0], text)
+    scan = _scan_text(text, words)
     for _ in range(2):  # a collector may have wrapped the logger's record
         name = next((name for name in MESSAGE_FIELDS if isinstance(scan.fields.get(name), str)), None)
         if name is None or name in words.sought or list_words(scan.rest) or scan.is_cut_json:

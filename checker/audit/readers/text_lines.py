@@ -7,12 +7,12 @@ learns from the first lines of the log.
 from __future__ import annotations
 
 import re
-from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import TypeVar
 
 from ..tables import DELIVER, KIND_NAMES, OTHER, RECEIVE, SEND, shorten
+from .container_lines import CUT_SHORT
 from .encodings import TOO_LONG, Line
 from .failure_fields import LEVEL, Outcome, has_outcome_name, is_error_field, is_level_field, read_outcome
 from .fields import LINE, STATEMENT, STATEMENT_KIND, TEMPLATE, FieldLayout, Record, normalise_name, to_string
@@ -42,8 +42,6 @@ class TextReader:
     joins_lines: bool = False  # whether some record is on several lines, so that the log cannot be cut at any
     names: frozenset[str] = frozenset()  # those of the fields of the main templates, normalised
     hides_partitions: bool = False  # whether other lines name several partitions or topics that the records lack
-    steps: frozenset[str] = frozenset()
-    """With --deliver: the other wordings that have most positions of the records too, as "Received" may."""
 
     @classmethod
     def learn(cls, lines: Sequence[Line], words: Vocabulary) -> TextReader:
@@ -60,7 +58,6 @@ class TextReader:
             joins_lines=bool(spread) or len({scan.line[0] for scan in scans}) < len(lines),
             names=frozenset(normalise_name(name) for one in records for name in one.fields),
             hides_partitions=_hides_streams(scans, records, words),
-            steps=_find_steps(scans, statements, words),
         )
 
     def read_entries(self, lines: Iterable[Line]) -> Iterator[Entry]:
@@ -69,19 +66,10 @@ class TextReader:
             may_report_failure = statement.wording not in self.templates.harmless
             if skipped is None:
                 yield scan.line[0], ({LEVEL: "warning"} if may_report_failure else {}) | self._build(scan, statement)
-            elif skipped.reason:
-                yield scan.line[0], skipped
+            elif may_report_failure and not skipped.reason:
+                yield scan.line[0], skipped._replace(may_report_failure=True)
             else:
-                record = self._build(scan, statement) if self._may_be_record(scan, statement) else None
-                yield scan.line[0], Skipped(None, may_report_failure or skipped.may_report_failure, record)
-
-    def _may_be_record(self, scan: Scan, statement: Statement) -> bool:
-        """Return whether a line has a position, and is passed over only because it lacks the words of --deliver."""
-        is_explained = statement.verb and statement.kind in (None, SEND, OTHER)  # None: a confirmation
-        is_selected = not self.words.selects_lines or statement.verb in self.words.custom
-        if is_selected or is_explained or statement.wording in self.steps:
-            return False
-        return bool(re.match(rf"(?!-|{_RELEASE})\D*+\d", scan.get(self.words.sought[0]) or ""))
+                yield scan.line[0], skipped
 
     def _build(self, scan: Scan, statement: Statement) -> Record:
         (number, text), fields, templates = scan.line, dict(scan.fields), self.templates
@@ -124,20 +112,6 @@ def has_message(layout: FieldLayout) -> bool:
     """Return whether records have a logger's text: in a field such as `msg`, beside a level or Serilog's time."""
     has_logger = "@t" in layout.examples or any(map(is_level_field, layout.examples))
     return has_logger and any(isinstance(layout.examples.get(name), str) for name in MESSAGE_FIELDS)
-
-
-def is_step(positions: set[str], counted: set[str]) -> bool:
-    """Return whether lines with these positions are another step of the records that have the `counted` ones."""
-    return len(positions) > 1 and 2 * len(positions & counted) > len(counted)
-
-
-def _find_steps(scans: Sequence[Scan], statements: Sequence[Statement], words: Vocabulary) -> frozenset[str]:
-    """Return `TextReader.steps`."""
-    counted, others = {one.message[0] for one in statements if one.message}, defaultdict(set)
-    for scan, statement in zip(scans, statements, strict=True) if words.selects_lines else ():
-        if not statement.message and (position := scan.get(words.sought[0])):
-            others[statement.wording].add(position)
-    return frozenset(wording for wording, positions in others.items() if is_step(positions, counted))
 
 
 def _hides_streams(scans: Sequence[Scan], records: Sequence[Scan], words: Vocabulary) -> bool:
@@ -286,6 +260,8 @@ def _parse(
         for scan in group:
             statement = read_statement(scan, words)
             skipped = _skip(scan, statement, words)
+            if skipped and spread and carriers and not skipped.position:  # it is a part of that record
+                skipped = skipped._replace(text="")
             yield scan, statement if skipped is None else statement._replace(message=()), skipped
 
 
@@ -294,22 +270,26 @@ def _skip(scan: Scan, statement: Statement, words: Vocabulary) -> Skipped | None
     _, text = scan.line
     name = words.sought[0]
     position = statement.message[0]
-    if text == TOO_LONG:
+    if text in (TOO_LONG, CUT_SHORT):
         return skip_line(text, words)
     is_unwanted = statement.kind == OTHER or (words.selects_lines and statement.verb not in words.custom)
     is_unwanted |= is_offset(name) and position.startswith("-")  # no record has a negative offset
-    is_unread = not (is_unwanted or re.match(rf"(?!{_RELEASE})\D*+\d", position))
+    has_position = re.match(rf"(?!{_RELEASE})\D*+\d", position)
+    is_unread = not (is_unwanted or has_position)
     if scan.is_cut_json or (is_unread and has_record_mark(scan.rest, words.record_marks)):
         return Skipped(f"a damaged record: {shorten(text.strip())}")
     if is_unwanted or is_unread:
         may_count = is_unread and (not statement.verb or statement.kind in (RECEIVE, DELIVER))
         if may_count and (reason := _explain_unread(text, name)):
             return Skipped(reason)
-        return pass_over(text, words)
+        skipped = pass_over(text, words)
+        if statement.kind == OTHER:
+            return skipped._replace(text="")
+        return skipped._replace(position=position if has_position and not position.startswith("-") else None)
     # An error may follow the record of its attempt, or stand for it. With a verb in the past, it is that record.
     levels = [read_outcome(n, to_string(value)) for n, value in scan.fields.items() if is_level_field(n)]
     if Outcome.FAILURE in levels and list_words(scan.rest) and not (statement.verb or "").endswith("ed"):
-        return Skipped(may_report_failure=True)
+        return Skipped(None, may_report_failure=True, text=text, position=position)
     conflicting = (one for one in words.sought if scan.find(one) in scan.conflicts)
     if twice := next(conflicting, None):
         return Skipped(f"`{shorten(twice)}` occurs twice, as `{shorten(scan.get(twice) or '')}` and otherwise")

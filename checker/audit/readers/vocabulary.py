@@ -63,6 +63,8 @@ class Vocabulary:
     """The mark between the groups of digits in a position, if the user has named it."""
     sought: tuple[str, ...] = ()
     """With --sequence: the fields to find in a line of text. The position comes first, then the user's other fields."""
+    aliases: tuple[str, ...] = ()
+    """The other names of the position, as in --sequence 'offset|pos'."""
     partition: str = "partition"
     """The field of a line of text that has its partition; "" if there is none, or positions count across partitions."""
     is_lenient: bool = False

@@ -8,7 +8,7 @@ of a record are details.
 - `rules` defines the check, `positions` parses the numbers, and `records` selects the records that are compared.
 - `query` is the check of a whole log, in the table operations of `rows`. `check` runs it in one process, and
   `on_spark.sequence_windows` on Spark.
-- `runner` audits whole logs, and `follow` a growing one, with `monitor`. `unselected` seeks hidden records.
+- `runner` audits whole logs, and `follow` a growing one, with `monitor`.
 - `outcome` gives the verdict, and `report` presents it. `field_summary` and `mixed_logs` survey the logs' fields.
 - `grouping` names the fields of the ordering groups, and `advice` tries others on `samples` of the logs.
 """

@@ -14,8 +14,8 @@ from typing import Any
 import pyarrow as pa
 
 from precede.checker.support.errors import UsageError
-from precede.checker.support.verdicts import verdict_exit_code
-from ..follow.stream import decode_lines, parse_lines
+from precede.checker.support.verdicts import Verdict, verdict_exit_code
+from ..follow.stream import add_parser_shape, decode_lines, format_unread_options, parse_lines
 from ..readers import detection
 from ..readers.detection import NDJSON, PRINTED_OBJECT, SAMPLE_LINES, LogFormat, ReadOptions
 from ..readers.encodings import Line
@@ -26,6 +26,7 @@ from ..readers.nested_lists import list_known_fields
 from ..readers.read_stats import ReadStats
 from ..readers.records import build_events_table
 from ..readers.sources import Log
+from ..readings import Restate
 from .advice import Configure, Variant, describe_groupings, find_alternative
 from .field_summary import describe_fields
 from .grouping import list_grouping_fields
@@ -47,6 +48,7 @@ def follow_sequences(
     window: int,
     emit: Callable[[str], None],
     configure: Configure,
+    restate: Restate,
 ) -> tuple[int, dict[str, Any]]:
     """Monitor a log until it ends or the user interrupts. Return the exit code, and the JSON fields of the advice.
 
@@ -87,6 +89,8 @@ def follow_sequences(
     outcome.key_field = find_likely_key([log], rules)
     templates = describe_templates(outcome, configure(Variant()).command)
     alternative = find_alternative(outcome, configure, parser.first_lines)
+    for line in format_unread_options(parser.stats, reading, restate) if outcome.verdict == Verdict.INCOMPLETE else ():
+        emit(line)
     for line in format_templates(templates) if templates else ():
         emit(line)
     if alternative:
@@ -119,6 +123,8 @@ class _LineParser:
         """Return the events of new lines; None while the format is unknown. Raises UsageError if it stays so."""
         self.pending += lines
         self.first_lines += lines[: MAX_ENTRIES + 1 - len(self.first_lines)]
+        if self.form and self.form.parser:
+            self.form = add_parser_shape(self.form, self.sample, lines, self.reading)
         if self.is_sampling:
             self.sample += lines
             self._refuse_whole_documents()

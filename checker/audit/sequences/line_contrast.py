@@ -9,9 +9,8 @@ from typing import Any
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict
 from ..readers.detection import LogFormat
-from ..readers.fields import LINE, STATEMENT, TEMPLATE, Record, to_string
+from ..readers.fields import LINE, STATEMENT, TEMPLATE, Record
 from ..readers.records import build_events_table
-from ..readers.text_lines import is_step
 from ..readers.text_templates import list_selectors
 from ..readers.vocabulary import CONFIRMATIONS, TEXT_VERBS
 from ..tables import SEND, format_option, shorten
@@ -24,6 +23,7 @@ from .rules import GAP, UNDECIDED, SequenceRules
 MAX_TEMPLATES = 8
 MAX_WORDS = 40
 MAX_EXAMPLE_LENGTH = 160
+RISES, NO_PAIRS = "rises", "nothing to compare"
 
 
 def describe_templates(outcome: SequenceOutcome, command: str) -> dict[str, Any] | None:
@@ -41,40 +41,44 @@ def describe_templates(outcome: SequenceOutcome, command: str) -> dict[str, Any]
     if len(by_template) == 1 and not outcome.rests_on_templates:
         return None
     templates, items = sorted(by_template, key=lambda one: len(by_template[one]), reverse=True), []
-    field = form.layout.words.sought[0]
-    positions = {one: {to_string(record.get(field)) for _, record in by_template[one]} for one in templates}
-    for number, template in enumerate(templates[:MAX_TEMPLATES], 1):
-        lines = by_template[template]
-        example = " ".join(lines[0][1][LINE].split())
-        example = example[:MAX_EXAMPLE_LENGTH] + "..." * (len(example) > MAX_EXAMPLE_LENGTH)
-        others = [other for other in templates if other != template]
-        steps = {other for other in others if is_step(positions[other], positions[template])}
-        options = _select(template, others, steps, form.layout.words.selects_lines) if lines[1:] and others else None
-        item = {"number": number, "lines": len(lines), "example": example}
-        item |= {"alone": _check_alone(lines, form, outcome.rules)}
-        items.append(item | {"command": f"{command} {options}" if options else None})
+    results = {one: _check_alone(by_template[one], form, outcome.rules) for one in templates[:MAX_TEMPLATES]}
+    # A template with a fault comes first, so that no command which excludes it leads.
+    for number, template in enumerate(sorted(results, key=lambda one: results[one] in (RISES, NO_PAIRS)), 1):
+        lines, others = by_template[template], [other for other in templates if other != template]
+        options = _select(template, others, form.layout.words.selects_lines) if lines[1:] and others else None
+        item = {"number": number, "lines": len(lines), "example": _quote(lines), "alone": results[template]}
+        item["command"] = f"{command} {options}" if options else None
+        worst = min(others, key=lambda other: results.get(other, RISES) == RISES, default=template)
+        items.append(item | {"excluded": _quote(by_template[worst]) if options else None})
+    # Unless the templates disagree, the doubt is about the lines that were taken for sends or receipts.
+    has_steps = not outcome.rests_on_templates and outcome.unfiltered
     differ = len({record[TEMPLATE] for _, record in form.statements}) > 1 and TEMPLATE not in form.layout.words.sought
     return {
         "file": outcome.files[file],
         "first_line": form.statements[0][0],
         "last_line": form.statements[-1][0],
         "count": len(templates),
+        "as_one_stream": f"{command}{' --field kind=' if has_steps else ''} --field text=",
         "items": items,
-        "as_one_stream": f"{command} --field text=",
         "as_separate_streams": f"{command} {format_option('--field', f'group={TEMPLATE}')}" if differ else None,
     }
+
+
+def _quote(lines: Sequence[tuple[int, Record]]) -> str:
+    text = " ".join(lines[0][1][LINE].split())
+    return text[:MAX_EXAMPLE_LENGTH] + "..." * (len(text) > MAX_EXAMPLE_LENGTH)
 
 
 def format_templates(templates: dict[str, Any]) -> Iterator[str]:
     """Yield the lines of a report for the result of `describe_templates`."""
     first, last = templates["first_line"], templates["last_line"]
     yield f"{counted(templates['count'], 'template')} in lines {first:,} to {last:,}"
+    yield f"if all are records of one stream: {templates['as_one_stream']}"
     for item in templates["items"]:
         yield f"  {item['number']}. {counted(item['lines'], 'line')}, such as: {item['example']}"
         yield f"     alone: {item['alone']}"
         if item["command"]:
-            yield f"     if only these count: {item['command']}"
-    yield f"if all are records of one stream: {templates['as_one_stream']}"
+            yield f"     if only these count, and none such as `{item['excluded']}`: {item['command']}"
     if templates["as_separate_streams"]:
         yield f"if lines that differ are separate streams: {templates['as_separate_streams']}"
 
@@ -93,13 +97,14 @@ def _check_alone(lines: Sequence[tuple[int, Record]], form: LogFormat, rules: Se
             return f"a gap between {shorten(one.other_value)} and {shorten(one.value)}"
     if any(map(may_have_gap, group_extents(counts.extents).values())):
         return "rises, but has a gap if its other values name streams"
-    return "rises" if counts.pairs else "nothing to compare"
+    return RISES if counts.pairs else NO_PAIRS
 
 
 def _list_words(template: str) -> tuple[list[str], list[str]]:
     """Return the words by which --other can select a template, a known verb first, and those for --deliver."""
     wording, *fields = template.split(" | ")
-    words = sorted(list_selectors("" if wording == "-" else wording), key=lambda word: word not in TEXT_VERBS)
+    words = list_selectors("" if wording == "-" else wording)
+    words.sort(key=lambda word: (word not in TEXT_VERBS, len(word) < 3))
     # Each field is "name=value". Only --deliver looks at the values of fields.
     values = (field.partition("=")[2] for field in fields)
     return words, words + [value.lower() for value in values if value.isalpha()]
@@ -112,17 +117,20 @@ def _is_no_record(template: str) -> bool:
     return verb in CONFIRMATIONS or TEXT_VERBS.get(verb) == SEND
 
 
-def _select(template: str, others: Sequence[str], steps: set[str], has_selection: bool) -> str | None:
+def _select(template: str, others: Sequence[str], has_selection: bool) -> str | None:
     """Return the options that select one template and none of the `others`; None if no words can.
 
-    Beside --deliver, only its other `steps`, sends and confirmations need no word of --other.
+    Beside --deliver, only sends and confirmations need no word of --other.
     """
     (_, own), rest, options = _list_words(template), list(map(_list_words, others)), []
     if own and not has_selection:  # a further word for --deliver would only add lines
         best = min(own[:MAX_WORDS], key=lambda word: sum(word in selecting for _, selecting in rest))
         options = [format_option("--deliver", best)]
         pairs = zip(others, rest, strict=True)
-        rest = [words for other, words in pairs if best in words[1] or not (other in steps or _is_no_record(other))]
+        # A wording that is a part of this one has no word for --other.
+        rest = [
+            words for other, words in pairs if best in words[1] or not (_is_no_record(other) or {*words[0]} <= {*own})
+        ]
     while rest:
         word = next((word for word in rest[0][0] if word not in own), None)
         if word is None or len(options) > MAX_TEMPLATES:

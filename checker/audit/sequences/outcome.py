@@ -16,7 +16,6 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from precede.checker.core.trace.values import printable
-from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, append_restrictions, require_evidence
 from ..execution_audit import LOCAL_ENGINE
@@ -25,6 +24,7 @@ from ..problem_codes import NO_ROW_ORDER
 from ..readers.detection import CONSOLE
 from ..readers.failure_fields import has_known_outcomes
 from ..readers.fields import is_partition
+from ..readers.read_stats import LogSurvey
 from ..readers.sequence_fields import UNNAMED_CONSUMER, is_counter, is_log_position
 from ..readers.sources import Log
 from ..readings import Choice
@@ -56,8 +56,8 @@ UNDECIDED_HINTS = {
     "--field group= --field execution=",
     "prefixes": "the positions have several prefixes, which may share one counter; give a --parser that takes only "
     "the number if they do, or also the prefix as (?<channel>...) if each counts alone",
-    "statements": "the answer depends on which lines count, and whether they are one stream; choose with --deliver "
-    "WORD --other WORD or --field text=",
+    "statements": "the answer depends on which lines count, and whether they are one stream; give --field text= "
+    "if all are its records, or else choose with --deliver WORD --other WORD",
 }
 """The reason for incomplete if findings are undecided, by what the guessed groups join."""
 SELECTED_LINES_HINT = (
@@ -128,8 +128,7 @@ class SequenceOutcome:
     may_miss_fields: bool = False  # whether a field that first appears after the sampled lines may have gone unnoticed
     uses_spark: bool = False
     has_forgotten_positions: bool = False  # with --follow: whether messages have left the window
-    unread_files: Sequence[LogPath] = ()  # those from which no record was read, although they may have some
-    assumptions: Sequence[str] = ()  # the restrictions on the files that were left out
+    survey: LogSurvey | None = None  # how much of each log was read
     choice: Choice | None = None  # if the answer depends on how the files belong together
     is_violated_if_joined: bool = False  # whether the choice's command for one log is known to find a violation
     is_contested: bool = False  # whether that alone stands in the way of a verdict
@@ -553,7 +552,6 @@ class SequenceOutcome:
     def list_restrictions(self) -> list[str]:
         """Return the clauses of the headline on what the audit has left out or assumed."""
         assumed = describe_missing_resources(self.logs)
-        assumed += self.assumptions if self.verdict != Verdict.INCOMPLETE else ()
         if self.violating_kinds:
             return [*assumed, *self._list_assumptions_of_violation()]
         if self.verdict == Verdict.HOLDS:

@@ -12,8 +12,6 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-import pyarrow as pa
-
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
 from precede.checker.support.verdicts import Verdict
 from ..on_spark.cluster import Cluster
@@ -33,7 +31,6 @@ from ..readers.sources import (
     read_spans,
     skip_if_unreadable,
 )
-from ..readers.unrelated_files import describe_unrelated, drop_files_without_sequence
 from ..readings import ask_lines_or_times, ask_names_or_dates, ask_one_or_several
 from ..tables import format_option, shorten
 from .check import check_records
@@ -43,10 +40,6 @@ from .mixed_logs import list_field_reasons, share_stream_fields
 from .outcome import SequenceOutcome
 from .records import HOUR, list_delivering_processes, note_guesses, select_records
 from .rules import GAP, REGRESSION, SequenceCounts, SequenceRules
-from .unselected import explain_hidden_record
-
-MAX_SEARCHED_BYTES = 2**28
-"""The greatest total size of logs that one process searches for late fields, and beside Spark for hidden records."""
 
 
 def audit_sequences(
@@ -57,7 +50,7 @@ def audit_sequences(
     cluster: Cluster | None = None,
 ) -> SequenceOutcome:
     """Audit the logs, in this process or on Spark. Raises EnvironmentProblem if a file is unreadable, or UsageError."""
-    logs = arrange_logs(drop_files_without_sequence(detect_logs(paths, reading), reading), reading, rules.order)
+    logs = arrange_logs(detect_logs(paths, reading), reading, rules.order)
     if rules.order == "lines" and lack_an_order(logs):
         rules = rules._replace(order=None)
 
@@ -119,14 +112,13 @@ def _audit_with_late_fields(
 
 def _add_late_fields(logs: Sequence[Log], reading: ReadOptions) -> tuple[list[Log], set[int]]:
     """Return the logs with the fields of all their records, and the numbers of those not searched to the end."""
-    extended, unsearched, size = list(logs), set(), 0
+    extended, unsearched = list(logs), set()
     for log in logs:
         if log.format in (SPANS, SHIVIZ, TRACE) or log.path in reading.left_out:  # the first three name their fields
             continue
         late = LateFields(reading.fields)
         with skip_if_unreadable(log.path, log.inside, reading):
-            size += log.path.stat().st_size
-            is_searched = log.format != PARQUET and size <= MAX_SEARCHED_BYTES
+            is_searched = log.format != PARQUET
             if is_searched:
                 entries = iterate_entries(log, is_wanted=partial(late.may_have_news, log.form.layout))
                 layout = late.extend(log.form.layout, entries)
@@ -163,10 +155,7 @@ def check_logs(
 
         engine = f"Spark on {cluster.address}"
         with open_sequence_check(survey, cluster, progress) as check_on_spark:
-            outcome = replace(_check_files(survey, rules, check_on_spark), engine=engine, uses_spark=True)
-        if _may_hide_records(outcome) and sum(log.path.stat().st_size for log in survey.logs) <= MAX_SEARCHED_BYTES:
-            return _seek_hidden_record(outcome, read_all(read_spans(list(survey.logs), reading), reading, progress))
-        return outcome
+            return replace(_check_files(survey, rules, check_on_spark), engine=engine, uses_spark=True)
     survey.logs = read_spans(list(survey.logs), reading)
     events = read_all(survey.logs, reading, progress)
     survey.count(events.select(STATS_COLUMNS).to_batches())
@@ -178,19 +167,7 @@ def check_logs(
         counts.left_out.update(left_out)
         return counts
 
-    outcome = _check_files(survey, rules, check)
-    return _seek_hidden_record(outcome, events) if _may_hide_records(outcome) else outcome
-
-
-def _may_hide_records(outcome: SequenceOutcome) -> bool:
-    """Return whether the audit holds for the lines that --deliver or --parser selects."""
-    return (outcome.has_selection or outcome.fields.has_parser) and outcome.verdict == Verdict.HOLDS
-
-
-def _seek_hidden_record(outcome: SequenceOutcome, events: pa.Table) -> SequenceOutcome:
-    """Make the outcome incomplete if a line that was not selected would be out of order."""
-    reason = explain_hidden_record(events, outcome.rules, outcome.files, outcome.fields.has_parser)
-    return replace(outcome, unread_reasons=[*outcome.unread_reasons, reason]) if reason else outcome
+    return _check_files(survey, rules, check)
 
 
 def _check_files(
@@ -300,8 +277,7 @@ def build_outcome(survey: LogSurvey, rules: SequenceRules, counts: SequenceCount
         unread_reasons=reasons,
         logs=logs,
         notes=reading.notes,
-        unread_files=survey.list_unread_files(),
-        assumptions=describe_unrelated(reading),
+        survey=survey,
         sources=[stats.log for stats in read],
         grouping=list_grouping_fields(layouts, has_key=bool(rules.key)),
         named_meanings=reading.fields.keys(),
