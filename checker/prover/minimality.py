@@ -20,6 +20,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
+from functools import partial
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past
@@ -29,6 +30,7 @@ from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import UserProperty
 from precede.checker.search.dispatch import model_check
 from precede.checker.support.errors import UsageError
+from precede.checker.support.process_pool import run_jobs
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt
 from precede.models import Fact, Packet, State
@@ -161,18 +163,20 @@ def group_by_past(found: Iterable[HolderFacts]) -> dict[PastKey, Group]:
 def _check_pasts(
     result: MinimalityResult, groups: Sequence[Group], deadline: float | None, on_text: Callable[[str], None]
 ) -> None:
-    """Check the pasts one after the other, and record in the result why any stayed undecided."""
+    """Check the pasts, on all processors, and record in the result why any stayed undecided."""
     undecided: list[str] = []
+    jobs = [partial(_find_optimum, group[0][0].cut, result.more, deadline) for group in groups]
     try:
-        with defer_signals():
-            for group in groups:
+        with run_jobs(jobs) as optima:
+            for group, optimum in zip(groups, optima, strict=True):
+                if isinstance(optimum, DeadlineExceeded):
+                    raise optimum
+                if isinstance(optimum, Undecided):
+                    undecided.append(str(optimum))
+                else:
+                    with defer_signals():
+                        _check_past(result, group, optimum, deadline)
                 on_text(f"{result.pasts_decided:,} of {len(groups):,} pasts, {result.questions:,} queries")
-                try:
-                    _check_past(result, group, deadline)
-                except DeadlineExceeded:
-                    raise
-                except Undecided as reason:
-                    undecided.append(str(reason))
     except DeadlineExceeded:
         result.stopped = Stopped("the time limit", StopReason.TIME_LIMIT)
     except KeyboardInterrupt:
@@ -181,10 +185,18 @@ def _check_pasts(
         result.stopped = f"Z3 gave no answer for {len(undecided):,} of {len(groups):,} pasts: {undecided[0]}"
 
 
-def _check_past(result: MinimalityResult, group: Group, deadline: float | None) -> None:
-    """Find the smallest set of facts for one past, and compare the model's sets with it. Raises Undecided."""
+def _find_optimum(cut: Cut, more: int, deadline: float | None) -> Optimum | Undecided:
+    """Return the smallest set of facts for a past, or else Z3's reason, which a worker can only return."""
+    try:
+        with defer_signals():
+            return FactMinimiser(cut, more, deadline).find_optimum()
+    except Undecided as reason:
+        return reason
+
+
+def _check_past(result: MinimalityResult, group: Group, optimum: Optimum, deadline: float | None) -> None:
+    """Compare the model's sets of facts for one past with the smallest set."""
     first, permutation = group[0]  # each holder comes with the permutation that gives its past the canonical numbering
-    optimum = FactMinimiser(first.cut, result.more, deadline).find_optimum()
     _add_statistics(result, first, len(group), optimum)
     # The set was found for the first holder. The canonical numbering of the processes carries it to the others.
     smallest = {permute_fact(fact, permutation) for fact in optimum.facts}

@@ -18,14 +18,14 @@ import threading
 import time
 import warnings
 from collections import deque
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from typing import IO
+from typing import IO, TypeVar
 
 from .pool_worker import BOOTSTRAP, Handler, read_message, serve, write_message
-from .portable import die_with_parent, own_memory
-from .signals import block_signals
+from .portable import can_fork, die_with_parent, own_memory, worker_count
+from .signals import block_signals, stop_listener
 from .subprocesses import DEVNULL, PIPE, ManagedProcess
 
 PIPE_BYTES = 1 << 19
@@ -33,6 +33,10 @@ MEMORY_INTERVAL = 0.2
 """The least number of seconds between two measurements of the workers' memory."""
 SHUTDOWN_SECONDS = 5.0
 """The time that a worker with a long task gets to clean up, for example to remove the files of TLC."""
+JOBS_PER_WORKER = 20
+"""Fewer jobs of `run_jobs` do not repay a fork."""
+
+Answer = TypeVar("Answer")
 
 
 @dataclass(eq=False)
@@ -293,3 +297,29 @@ class ProcessPool:
         for worker in self._workers:
             if worker.task:
                 worker.task.done.wait(max(0.0, give_up_at - time.monotonic()))
+
+
+@contextmanager
+def run_jobs(jobs: Sequence[Callable[[], Answer]]) -> Iterator[Iterator[Answer]]:
+    """Provide the answers of independent jobs in their order, computed by forked workers if that is possible.
+
+    A job that raises ends its worker, and is repeated in this process, where its exception reaches the caller.
+    """
+    count = min(worker_count(), len(jobs) // JOBS_PER_WORKER)
+    stop_listener()
+    if count < 2 or not can_fork():
+        yield (job() for job in jobs)
+        return
+    pool, tasks = ProcessPool(has_long_tasks=True), [Task(str(number).encode()) for number in range(len(jobs))]
+
+    def collect() -> Iterator[Answer]:
+        for job, task in zip(jobs, tasks, strict=True):
+            task.done.wait()
+            yield pickle.loads(task.reply) if task.reply else job()
+
+    try:
+        pool.fork(count, lambda: lambda number: pickle.dumps(jobs[int(number)]()))
+        pool.submit(tasks)
+        yield collect()
+    finally:
+        pool.stop()

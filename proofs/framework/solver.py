@@ -26,9 +26,7 @@ MAX_TIMEOUT = 2**32 - 1
 """In milliseconds. Z3 keeps only 32 bits of its timeout, and takes this value as no limit."""
 
 
-def has_model(
-    solver: z3.Solver | z3.Optimize, deadline: float | None = None, assumed: Sequence[z3.BoolRef] = ()
-) -> bool:
+def has_model(solver: z3.Solver, deadline: float | None = None, assumed: Sequence[z3.BoolRef] = ()) -> bool:
     """Return whether the solver's formulas are satisfiable with all literals in `assumed` true.
 
     `deadline` is a `time.monotonic()` value. Raises DeadlineExceeded after it, and Undecided if Z3 returns `unknown`.
@@ -69,7 +67,7 @@ def defer_signals() -> AbstractContextManager[None]:
 class Query:
     """One call of Z3. `is_interrupted` is set if a signal cancelled it."""
 
-    solver: z3.Solver | z3.Optimize
+    solver: z3.Solver
     is_interrupted: bool = False
 
     def interrupt(self) -> None:

@@ -92,16 +92,10 @@ class Continuations:
 
     def _solve(self, assumed: list[Bit], max_steps: int, twin: bool) -> Continuation | None:
         """Return a violating continuation of at most `max_steps` steps under the `assumed` formulas, or None."""
-        if any(bit is False for bit in assumed):
+        formulas = [bit for bit in assumed if bit is not True]
+        if any(bit is False for bit in formulas) or not has_model(self.solver, self.deadline, formulas):
             return None
-        self.solver.push()
-        try:
-            self.solver.add(*assumed)
-            model = self.solver.model() if has_model(self.solver, self.deadline) else None
-        finally:
-            self.solver.pop()
-        if model is None:
-            return None
+        model = self.solver.model()
         return Continuation(tuple(self._read_moves(model, max_steps)), self._read_twin(model) if twin else None)
 
     def _read_twin(self, model: z3.ModelRef) -> Cut:

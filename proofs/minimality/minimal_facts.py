@@ -18,12 +18,9 @@ alone.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-import z3
-
-from ..framework.solver import has_model
 from .minimal_continuations import Continuations
 from .minimal_cut import Cut, Fact, Facts, Move, Observer
 
@@ -61,6 +58,7 @@ class FactMinimiser:
     def __post_init__(self) -> None:
         self._continuations = Continuations(self.cut, self.sends, self.deadline)
         self._queries = 0
+        self._blockers: list[list[Fact]] = []  # for each violation so far: a sufficient set has one of these facts
 
     def find_violation(self, facts: Facts, *, twin: bool = False, shortest: bool = False) -> tuple[Move, ...] | None:
         """Return a continuation that violates causal order if the holder has these facts, or None. Raises
@@ -77,29 +75,23 @@ class FactMinimiser:
 
     def find_optimum(self) -> Optimum:
         """Return a smallest sufficient set of facts, with the evidence for each fact."""
-        optimizer = z3.Optimize()
-        in_set = {fact: z3.Bool(str(fact)) for fact in self.cut.candidate_facts}
-        optimizer.minimize(z3.Sum([z3.If(bit, 1, 0) for bit in in_set.values()]) if in_set else z3.IntVal(0))
-        smallest = self._find_smallest(optimizer, in_set)
+        smallest = None
+        for size in range(len(self.cut.candidate_facts) + 1):
+            if (smallest := self._find_sufficient(size)) is not None:
+                break
         if smallest is None:
             raise AssertionError(f"no set of facts keeps causal order after {self.cut}")
-        # To test uniqueness, search again for a different set that is no larger.
-        optimizer.add(z3.Or(*(bit != (fact in smallest) for fact, bit in in_set.items())))
-        optimizer.add(z3.AtMost(*in_set.values(), len(smallest)) if in_set else z3.BoolVal(False))
-        equally_small = self._find_smallest(optimizer, in_set)
+        is_unique = self._find_sufficient(len(smallest), other_than=smallest) is None
         dropped = tuple(self._show_necessary(fact, smallest) for fact in sorted(smallest))
-        return Optimum(smallest, equally_small is None, dropped, self._queries)
+        return Optimum(smallest, is_unique, dropped, self._queries)
 
-    def _find_smallest(self, optimizer: z3.Optimize, in_set: dict[Fact, z3.BoolRef]) -> Facts | None:
-        """Return the smallest sufficient set that the optimizer's constraints allow, or None."""
-        while has_model(optimizer, self.deadline):
-            model = optimizer.model()
-            facts = frozenset(fact for fact, bit in in_set.items() if z3.is_true(model.eval(bit)))
-            violation = self.find_violation(facts)
-            if violation is None:
+    def _find_sufficient(self, size: int, other_than: Facts | None = None) -> Facts | None:
+        """Return a sufficient set of at most `size` facts, or None. No smaller set may be sufficient."""
+        while True:
+            facts = next((facts for facts in list_hitting_sets(self._blockers, size) if facts != other_than), None)
+            if facts is None or (violation := self.find_violation(facts)) is None:
                 return facts
-            optimizer.add(z3.Or(*(in_set[fact] for fact in self._blocking_facts(violation, facts))))
-        return None
+            self._blockers.append(self._blocking_facts(violation, facts))
 
     def _blocking_facts(self, continuation: Iterable[Move], facts: Facts) -> list[Fact]:
         """Return the facts each of which, added to `facts`, blocks the continuation before its violation."""
@@ -115,6 +107,16 @@ class FactMinimiser:
         if found is None:
             raise AssertionError(f"{fact} is part of a smallest set and can be dropped")
         return NecessaryFact(fact, found, self.find_violation(rest, twin=True) is not None)
+
+
+def list_hitting_sets(choices: Sequence[Sequence[Fact]], size: int, chosen: Facts = frozenset()) -> Iterator[Facts]:
+    """Yield sets with one fact of each choice, and at most `size` beyond `chosen`; among them all minimal ones."""
+    open_choice = min((choice for choice in choices if chosen.isdisjoint(choice)), key=len, default=None)
+    if open_choice is None:
+        yield chosen
+    elif size:
+        for fact in open_choice:
+            yield from list_hitting_sets(choices, size - 1, chosen | {fact})
 
 
 def is_twin(cut: Cut, twin: Cut, facts: Facts, moves: Iterable[Move]) -> bool:

@@ -29,12 +29,12 @@ from precede.proofs.framework.conditions import Condition, decide, find_model
 from precede.proofs.framework.prover import Prover
 from precede.proofs.framework.solver import DeadlineExceeded, Undecided, has_model
 from precede.proofs.framework.theorem import Theorem
-from precede.proofs.minimality import minimal_facts
+from precede.proofs.minimality import minimal_continuations, minimal_facts
 from precede.proofs.minimality.minimal_cut import Cut, SentMessage
 from tests.common.fixtures.pigeonhole import pigeonhole
 from tests.common.support.platforms import needs_posix
 
-SOLVERS = {"solver": z3.Solver, "finite domains": lambda: z3.SolverFor("QF_FD"), "optimiser": z3.Optimize}
+SOLVERS = {"solver": z3.Solver, "finite domains": lambda: z3.SolverFor("QF_FD")}
 HARD_CONDITION = Condition("pigeons", tuple(pigeonhole()), z3.BoolVal(False))
 ONE_MULTICAST = Cut(3, 1, frozenset({((1, 1), SentMessage(frozenset({2, 3}), frozenset(), frozenset()))}), frozenset())
 """A causal past in which P1 has sent one message to P2 and P3."""
@@ -163,26 +163,26 @@ def test_a_query_that_exceeds_its_resource_limit_is_started_again_twice(monkeypa
 def test_an_optimum_is_not_called_unique_if_the_solver_gives_up(monkeypatch):
     assert minimal_facts.FactMinimiser(ONE_MULTICAST, 1).find_optimum().is_unique
 
-    def never_unsat(solver, deadline=None):
-        """Time out wherever the optimiser would report that there is no other set."""
-        if isinstance(solver, z3.Optimize) and not has_model(solver, deadline):
+    def never_unsat(solver, deadline, assumed):
+        """Time out wherever Z3 would report that a set of facts is sufficient."""
+        if not has_model(solver, deadline, assumed):
             raise Undecided("timeout")
-        return has_model(solver, deadline)
+        return True
 
-    monkeypatch.setattr(minimal_facts, "has_model", never_unsat)
+    monkeypatch.setattr(minimal_continuations, "has_model", never_unsat)
     with pytest.raises(Undecided):
         minimal_facts.FactMinimiser(ONE_MULTICAST, 1).find_optimum()
 
 
 def test_undecided_pasts_leave_the_minimality_check_incomplete(monkeypatch):
-    def silent(solver, deadline=None):
+    def silent(solver, deadline, assumed):
         raise Undecided("max. memory exceeded")
 
-    monkeypatch.setattr(minimal_facts, "has_model", silent)
+    monkeypatch.setattr(minimal_continuations, "has_model", silent)
     bounds = Bounds(2, 1)
     found = check_minimality(ModelCalls(load_model("ks"), bounds), bounds)
-    assert (found.verdict, found.exit_code, found.pasts_decided) == ("incomplete", 3, 0)
-    assert found.stopped == f"Z3 gave no answer for {found.pasts} of {found.pasts} pasts: max. memory exceeded"
+    assert (found.verdict, found.exit_code, found.pasts_decided) == ("incomplete", 3, 2)  # two need no query
+    assert found.stopped == "Z3 gave no answer for 2 of 4 pasts: max. memory exceeded"
 
 
 @needs_posix

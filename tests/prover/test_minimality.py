@@ -10,9 +10,12 @@ Ids such as KS-6c name readings, the interpretations of ambiguous steps of the p
 from __future__ import annotations
 
 import json
+import os
 import random
 from dataclasses import replace
 from functools import cache
+from itertools import combinations
+from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner
@@ -23,11 +26,14 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
+from precede.checker.prover import minimality
 from precede.checker.prover.minimality import Recorder, check_minimality, group_by_past
 from precede.checker.support.errors import UsageError
+from precede.checker.support.portable import use_workers
 from precede.proofs.minimality.minimal_continuations import Continuations
 from precede.proofs.minimality.minimal_cut import Cut, Move, Observer, SentMessage
 from precede.proofs.minimality.minimal_facts import FactMinimiser
+from tests.common.support.platforms import needs_linux
 from tests.common.support.sampling import SEED, scale_budget
 
 TWO_SENDS = Bounds(3, 2)
@@ -293,3 +299,48 @@ def test_the_command_reports_its_counts_and_writes_them_as_json(tmp_path):
     assert json.loads(target.read_text())["states"] == {
         "count": 219, "decided": 219, "facts": 258, "indistinguishable": 258,
     }  # fmt: skip
+
+
+class KnownViolations(FactMinimiser):
+    """Has no solver: a violation is a list of the facts that block it."""
+
+    def __init__(self, candidates, violations):
+        self.cut, self.violations = SimpleNamespace(candidate_facts=candidates), violations
+        self._queries, self._blockers = 0, []
+
+    def find_violation(self, facts, **_):
+        return next((blockers for blockers in self.violations if facts.isdisjoint(blockers)), None)
+
+    def _blocking_facts(self, continuation, facts):
+        return continuation
+
+
+def test_the_optimum_and_its_uniqueness_are_those_found_by_trying_all_sets():
+    draw, unique = random.Random(SEED), []
+    for _ in range(200):
+        violations = [draw.sample(range(6), draw.randint(1, 3)) for _ in range(draw.randint(0, 7))]
+        sets = [set(facts) for size in range(7) for facts in combinations(range(6), size)]
+        sufficient = [facts for facts in sets if all(facts & set(blockers) for blockers in violations)]
+        smallest = [facts for facts in sufficient if len(facts) == len(sufficient[0])]
+        optimum = KnownViolations(range(6), violations).find_optimum()
+        assert optimum.facts in smallest and optimum.is_unique == (len(smallest) == 1)
+        unique.append(optimum.is_unique)
+    assert set(unique) == {True, False}
+
+
+@pytest.mark.slow
+@needs_linux
+def test_two_workers_find_what_one_finds(monkeypatch, tmp_path):
+    def find_optimum(*arguments, usual=minimality._find_optimum):
+        (tmp_path / str(os.getpid())).touch()
+        return usual(*arguments)
+
+    monkeypatch.setattr(minimality, "_find_optimum", find_optimum)
+    monkeypatch.setattr("precede.checker.support.process_pool.JOBS_PER_WORKER", 1)
+    monkeypatch.setattr("precede.checker.support.process_pool.can_fork", lambda: True)  # whatever threads pytest has
+    bounds, documents = Bounds(3, 2), []
+    for workers in (1, 2):
+        with use_workers(workers):
+            result = check_minimality(ModelCalls(load_model("jang"), bounds), bounds)
+        documents.append(result.as_json() | {"seconds": 0, "questions": 0})  # Z3's choices depend on its earlier work
+    assert documents[0] == documents[1] and len(list(tmp_path.iterdir())) == 3
