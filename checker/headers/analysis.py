@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import time
 from bisect import bisect_left
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from typing import NamedTuple
@@ -126,6 +126,8 @@ class HeaderAnalysis:
             self.result.stopped = time_is_up(self._seconds or 0)
         except KeyboardInterrupt:
             self.result.stopped = INTERRUPTED
+        if self.result.stopped and not self.result.parts:
+            self.result.parts = self._describe_unfinished()
         self.result.seconds = time.monotonic() - started
 
     def _find_removable_set(self) -> None:
@@ -207,7 +209,9 @@ class HeaderAnalysis:
         result.delays_sends |= tester.refuses_sends
         result.properties, result.evidence = tester.properties, list(tester.evidence.values())
         result.parts = [self._describe(part, Need.NOT_WITHIN_BOUND) for part in self.removed]
-        result.parts += [self._describe_kept(part, *self._recall_failure(part)) for part in self._list_kept()]
+        result.parts += [
+            self._describe_kept(part, *self._recall_failure(part)) for part in self._list_kept(self._refuted)
+        ]
 
     def _select(self) -> None:
         """Remove each candidate in turn that passes the cheap tests, unless its earlier refutation still applies."""
@@ -235,11 +239,20 @@ class HeaderAnalysis:
 
     # The report on each part.
 
-    def _list_kept(self) -> list[Part]:
-        """Return the smallest parts that stay. A row of a matrix is not listed if one of its header cells is."""
+    def _describe_unfinished(self) -> list[PartResult]:
+        """Return the table of a stopped selection. Only a part with a failure is decided: any other may yet get one."""
+        return [
+            self._describe_kept(part, *self._recall_failure(part))
+            if part in self._refuted
+            else self._describe(part, Need.UNDECIDED)
+            for part in (*self.removed, *self._list_kept(self._candidates))
+        ]
+
+    def _list_kept(self, among: Collection[Part]) -> list[Part]:
+        """Return the smallest of these parts that stay. A row of a matrix is not listed if one of its cells is."""
         gone = collect_cells(self.removed)
         kept: list[Part] = []
-        refuted = [part for part in self._candidates if part in self._refuted and part.cells - gone]
+        refuted = [part for part in self._candidates if part in among and part.cells - gone]
         for part in sorted(refuted, key=lambda part: len(part.cells)):
             if self._find_repeated(part) or not any(other.cells - gone <= part.cells for other in kept):
                 kept.append(part)
@@ -283,7 +296,7 @@ class HeaderAnalysis:
 
     def _explain(self) -> None:
         """Shorten the run of each needed part, and measure the distance from the optimum."""
-        for position, part in enumerate(self._list_kept(), len(self.removed)):
+        for position, part in enumerate(self._list_kept(self._refuted), len(self.removed)):
             others, failure = self._recall_failure(part)
             if failure.is_conclusive and failure.property != GROWTH:
                 others, failure = self._isolate(part, others, failure)

@@ -338,6 +338,20 @@ def test_a_stopped_analysis_calls_nothing_redundant():
     assert (result.verdict, result.exit_code, result.parts) == ("incomplete", 3, [])
 
 
+@pytest.mark.slow
+def test_ctrl_c_leaves_an_incomplete_table_of_the_parts_that_are_known_to_be_needed(monkeypatch, capsys):
+    def press_ctrl_c(tester, loaded):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(refutation.Tester, "run_randomly", press_ctrl_c)  # a test of the selected parts
+    assert run(["minimal", "rst", "--sends", "2", "--json", "-"]) == 3
+    document = json.loads(capsys.readouterr().out)
+    assert {part["need"] for part in document["parts"]} == {"needed", "undecided"}
+    assert run(["minimal", "rst", "--sends", "2"]) == 3
+    _, verdict, _, first_row, *_ = capsys.readouterr().out.splitlines()
+    assert verdict.startswith("incomplete: interrupted") and first_row.endswith("undecided")
+
+
 def test_options_for_declared_facts_are_refused(capsys):
     assert run(["minimal", "rst", "--more", "2"]) == 2
     assert "is for the declared facts" in capsys.readouterr().err
