@@ -126,6 +126,8 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
     fixture, so that it also covers those of a wider scope.
     """
     with pytest.MonkeyPatch.context() as patches:
+        # What a command prints must not depend on the speed of the machine.
+        patches.setattr("precede.checker.support.progress.QUIET_SECONDS", float("inf"))
         if not item.get_closest_marker("samples"):
             patches.setattr("precede.checker.search.beyond.SIZES", ())
             patches.setattr("precede.checker.replicas.check.ReplicaOptions.widen_beyond_bound", lambda *_: None)

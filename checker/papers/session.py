@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import NamedTuple
 
@@ -219,10 +219,10 @@ class Session:
         if count == 1:
             yield self._execute_and_store
             return
-        jobs = []
+        jobs, silent = [], replace(self.tools, on_text=lambda text: None)  # the pool reports for its workers
         for shared in pending.values():
             trace_of = partial(recompute_trace, shared.task, context=self.tools)
-            jobs.append(Job(shared.evidence.run, partial(self._execute, shared), trace_of, shared.group))
+            jobs.append(Job(shared.evidence.run, partial(self._execute, shared, silent), trace_of, shared.group))
         numbers = {key: number for number, key in enumerate(pending)}
         by_number = list(pending.values())
 
@@ -247,14 +247,15 @@ class Session:
             self.kept.put(shared.task, tuple(shared.names), self.tools, result)
 
     def _execute_and_store(self, shared: SharedTask) -> TaskResult:
-        result = self._execute(shared)
+        self.tools.show_text(shared.evidence.run)
+        result = self._execute(shared, self.tools)
         self._store(shared, result)
         return result
 
-    def _execute(self, shared: SharedTask) -> TaskResult:
+    def _execute(self, shared: SharedTask, tools: TaskContext) -> TaskResult:
         names = tuple(shared.names)
         try:
-            return shared.task.run(names, self.tools)
+            return shared.task.run(names, tools)
         except PrecedeError as error:  # a failing task must not abort the others
             failed = {name: Outcome("failed", explanation=str(error)) for name in names}
             return TaskResult(shared.evidence.engine, failed, shared.task.bound, 0.0, stopped=str(error))

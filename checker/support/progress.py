@@ -1,4 +1,4 @@
-"""A progress line that is shown only on a terminal, and the formatting of counts and sizes for messages."""
+"""The progress line, and the formatting of counts and sizes for messages."""
 
 from __future__ import annotations
 
@@ -13,6 +13,10 @@ from dataclasses import dataclass
 from typing import TextIO
 
 REFRESH_SECONDS = 0.1
+QUIET_SECONDS = 3.0
+"""A job that ends sooner writes no progress into a file or pipe."""
+MAX_PAUSE = 30.0
+"""The most seconds between two lines of progress there."""
 CLEAR = "\r\x1b[K"
 STARTING = "starting"
 
@@ -146,6 +150,24 @@ class ProgressLine:
         width = max(find_terminal_width(self._stream) - 1, 1)
         self._stream.write(CLEAR + _cut_at_field(text, width))
         self._stream.flush()
+
+
+class LoggedProgress(ProgressLine):
+    """A progress line that also writes to a file or pipe: first after `quiet_seconds`, then at growing intervals."""
+
+    def __init__(self, quiet_seconds: float | None = None) -> None:
+        super().__init__()
+        self._due = time.monotonic() + (QUIET_SECONDS if quiet_seconds is None else quiet_seconds)
+        self._pause = 2.0
+
+    def update(self, text: str) -> None:
+        """Show the text, unless another one was shown a moment ago. Write errors are ignored, as by `log`."""
+        if self._enabled:
+            super().update(text)
+        elif time.monotonic() >= self._due:
+            with suppress(OSError):
+                print(text, file=self._stream, flush=True)
+            self._due, self._pause = time.monotonic() + self._pause, min(2 * self._pause, MAX_PAUSE)
 
 
 def text_callback(line: ProgressLine | None) -> Callable[[str], None]:

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.result import Counterexample, LabelCount, PropertyResult, Result, SendEvent
 from precede.checker.render.check_report import result_lines
@@ -16,7 +17,7 @@ from precede.checker.render.report import (
 )
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import write_text
-from precede.checker.support.progress import ProgressLine, format_bytes, format_progress
+from precede.checker.support.progress import LoggedProgress, ProgressLine, format_bytes, format_progress
 from precede.checker.tlc.cross_check.report import format_comparison
 from precede.checker.tlc.cross_check.result import TlcResult
 
@@ -136,6 +137,23 @@ def test_there_is_no_progress_in_a_pipe_or_on_a_dumb_terminal(stream, term, monk
     with ProgressLine(stream) as line:
         line(make_progress())
     assert stream.getvalue() == ""
+
+
+def test_logged_progress_reaches_a_pipe_after_a_quiet_start_and_then_ever_more_rarely(monkeypatch, capsys):
+    now = 0
+    monkeypatch.setattr("precede.checker.support.progress.time", SimpleNamespace(monotonic=lambda: now))
+    line = LoggedProgress(quiet_seconds=3)
+    for now in range(100):
+        line.update(str(now))
+    assert capsys.readouterr().err.split() == ["3", "5", "9", "17", "33", "63", "93"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("words", ["claims KS-2a --quick", "minimal ks --sends 1", "ablate bss --sends 2"])
+def test_a_long_command_is_not_silent_in_a_pipe(words, monkeypatch, capsys):
+    monkeypatch.setattr("precede.checker.support.progress.QUIET_SECONDS", 0)
+    run(words.split())
+    assert capsys.readouterr().err.strip()
 
 
 def render_comparison(ours, verdict="holds", **others):

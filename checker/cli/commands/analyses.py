@@ -10,7 +10,7 @@ from precede.checker.api.ablation import AblateOptions, run_ablation
 from precede.checker.api.assumption_table import AssumptionsOptions, run_assumptions
 from precede.checker.api.comparison import CompareOptions, run_comparison, save_difference
 from precede.checker.api.minimality_check import MinimalityOptions, run_minimality_check
-from precede.checker.support.progress import ProgressLine
+from precede.checker.support.progress import LoggedProgress
 from ..common import completion
 from ..common.declared_options import declared_options
 from ..common.options import console_for, json_option, model_argument, require_command_outputs
@@ -27,7 +27,7 @@ def ablate(json_target: str | None, **values: Any) -> int:
     A removed wait never waits; other removed statements are skipped. Every run within a bound is explored, so a step
     that seems unnecessary may still be needed in longer runs. Exit code 3 means that some search did not finish.
     """  # fmt: skip
-    return run_and_report(run_ablation, AblateOptions(**values), json_target=json_target)
+    return run_and_report(run_ablation, AblateOptions(**values), json_target=json_target, line=LoggedProgress)
 
 
 @click.command()
@@ -43,7 +43,7 @@ def assumptions(json_target: str | None, **values: Any) -> int:
 
     For a replica (--program or --replica) it answers whether the library needs causal order, FIFO, or nothing.
     """
-    return run_and_report(run_assumptions, AssumptionsOptions(**values), json_target=json_target)
+    return run_and_report(run_assumptions, AssumptionsOptions(**values), json_target=json_target, line=LoggedProgress)
 
 
 @click.command()
@@ -61,7 +61,7 @@ def compare(json_target: str | None, **values: Any) -> int:
     """  # fmt: skip
     options = CompareOptions(**values)
     require_command_outputs()
-    with ProgressLine() as progress:
+    with LoggedProgress() as progress:
         result = run_comparison(options, progress)
     exit_code = report(result, json_target=json_target)
     save_difference(result, options)
@@ -89,4 +89,6 @@ def minimal(json_target: str | None, **values: Any) -> int:
     m"), as ks does, is compared with the smallest set of facts that Z3 finds instead. The exit code is 0 if nothing can
     go, 12 if the model carries too much or too little, and 3 if the search was incomplete.
     """
-    return run_and_report(run_minimality_check, MinimalityOptions(**values), json_target=json_target)
+    return run_and_report(
+        run_minimality_check, MinimalityOptions(**values), json_target=json_target, line=LoggedProgress
+    )

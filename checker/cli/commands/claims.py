@@ -10,6 +10,7 @@ import click
 from precede.checker.api.claim_options import ClaimsOptions
 from precede.checker.support.errors import HOLDS, UsageError
 from precede.checker.support.output_kinds import FINDINGS
+from precede.checker.support.progress import LoggedProgress
 from ..common.declared_options import declared_options
 from ..common.options import (
     console_for,
@@ -81,7 +82,7 @@ def _decide(only_list: bool, json_target: str | None, **values: Any) -> int:
 
     options = ClaimsOptions(**values)
     if not only_list:
-        return run_and_report(run_claims, options, json_target=json_target)
+        return run_and_report(run_claims, options, json_target=json_target, line=LoggedProgress)
     reject_other_options("--list, which decides nothing", "only_list", "ids", "only_readings", "both")
     out = console_for(None)
     for line in listing_lines(find_listed_rows(options)):

@@ -6,8 +6,6 @@ There is a subcommand for each of `STUDIES`, which repeats the experiments of a 
 
 from __future__ import annotations
 
-import sys
-import time
 from typing import Any
 
 import click
@@ -18,7 +16,7 @@ from precede.checker.api.simulation import SimulateOptions, run_simulation
 from precede.checker.api.throughput import ThroughputOptions, run_throughput
 from precede.checker.spark.storage import parse_storage_path
 from precede.checker.support.outputs import STDOUT
-from precede.checker.support.progress import ProgressLine
+from precede.checker.support.progress import LoggedProgress, ProgressLine
 from ..common import completion
 from ..common.declared_options import declared_option, declared_options
 from ..common.options import json_option, model_argument, require_command_outputs
@@ -67,7 +65,7 @@ for _name in STUDIES:
 
 def _run_study(options: StudyOptions) -> int:
     """Run the missing points of a study, then print its results and draw its figures."""
-    with LoggedProgress() as progress:
+    with LoggedProgress(quiet_seconds=0) as progress:
         results, points, ran = run_study(options, progress, click.echo)
     out = results.folder
     click.echo(f"{points} points, {ran} of them run now, {points - ran} kept from before: {out}/points")
@@ -124,7 +122,7 @@ def columns() -> None:
 @json_option
 def throughput(json_target: str | None, **values: Any) -> int:
     """Measure the compiled algorithms: deliveries in a second of CPU time, by algorithm, load and size."""
-    return run_and_report(run_throughput, ThroughputOptions(**values), json_target=json_target)
+    return run_and_report(run_throughput, ThroughputOptions(**values), json_target=json_target, line=LoggedProgress)
 
 
 @program_options()
@@ -140,29 +138,10 @@ def simulate(json_target: str | None, **values: Any) -> int:
     """
     options = SimulateOptions(**values)
     require_command_outputs()
-    with ProgressLine() as progress:
+    with LoggedProgress() as progress:
         result = run_simulation(options, progress)
     report(result, json_target=json_target)
     return result.exit_code
-
-
-MAX_PAUSE = 30
-"""Seconds between two lines of progress in a file or pipe. The first lines come more often."""
-
-
-class LoggedProgress(ProgressLine):
-    """A progress line that also writes to a file or pipe, at growing intervals."""
-
-    due = 0.0  # the `time.monotonic()` from which the next line may be written
-    pause = 1.0  # the seconds after that line
-
-    def update(self, text: str) -> None:
-        """Show the text, unless another one was shown a moment ago."""
-        if self._enabled:  # on a terminal
-            super().update(text)
-        elif time.monotonic() >= self.due:
-            print(text, file=sys.stderr, flush=True)
-            self.due, self.pause = time.monotonic() + self.pause, min(2 * self.pause, MAX_PAUSE)
 
 
 @study.command()
@@ -180,7 +159,7 @@ def compare(json_target: str | None, **values: Any) -> int:
     options = CostOptions(**values)
     comparison, folder = plan_cost_comparison(options), options.locate_folder()
     require_command_outputs()  # after the plan, which makes the folder
-    with LoggedProgress() as progress:
+    with LoggedProgress(quiet_seconds=0) as progress:
         comparison.run(folder, progress.update, options.choose_runner())
     try:
         return report(comparison, json_target=json_target)

@@ -19,7 +19,7 @@ from precede.checker.support.errors import ModelError, UsageError
 from precede.checker.support.hooks import before_first_file
 from precede.checker.support.output_kinds import TRACE
 from precede.checker.support.outputs import Output
-from precede.checker.support.progress import ProgressLine
+from precede.checker.support.progress import LoggedProgress, ProgressLine
 from ..common.declared_options import declared_options
 from ..common.options import (
     ascii_option,
@@ -182,7 +182,7 @@ def shrink(output: str, json_target: str | None, **values: Any) -> int:
     result may have more steps than the original. A run of replicas is only shrunk, and needs --program or --model.
     """
     require_command_outputs(Output("-o", Path(output), TRACE))
-    return run_and_report(run_shrink, ShrinkOptions(**values), output, json_target)
+    return run_and_report(run_shrink, ShrinkOptions(**values), output, json_target, line=LoggedProgress)
 
 
 for command in (draw, scenario, export, import_, html, gallery, examples, inputs):

@@ -34,24 +34,24 @@ Outcome = TypeVar("Outcome", bound=JobResult)
 
 def run_and_report(
     dispatcher: Callable[[Options, ProgressLine], JobResult], options: Options, trace_target: str | None = None,
-    json_target: str | None = None,
+    json_target: str | None = None, line: type[ProgressLine] = ProgressLine,
 ) -> int:  # fmt: skip
     """Do `run_job`, and `report` its result."""
     with limit_report(getattr(options, "time_limit", None)):  # not every job has a time limit
-        return report(run_job(dispatcher, options, trace_target, json_target), trace_target, json_target)
+        return report(run_job(dispatcher, options, trace_target, json_target, line), trace_target, json_target)
 
 
 def run_job(
     dispatcher: Callable[[Options, ProgressLine], Outcome], options: Options, trace_target: str | None = None,
-    json_target: str | None = None,
+    json_target: str | None = None, line: type[ProgressLine] = ProgressLine,
 ) -> Outcome:  # fmt: skip
-    """Check that the output files may be written, and run a job with a progress line.
+    """Check that the output files may be written, and run a job with a progress line of the class `line`.
 
     If the job fails with an error that carries a run, such as the steps to a model's exception, report that run first.
     """
     require_command_outputs()  # before the job, so that a wrong path does not cost its result
     try:
-        with ProgressLine() as progress:
+        with line() as progress:
             return dispatcher(options, progress)
     except PrecedeError as error:
         with suppress(Interrupted):  # that ends the report, and the error's own line still follows
