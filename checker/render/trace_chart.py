@@ -11,7 +11,6 @@ from dataclasses import replace
 from itertools import groupby
 from operator import itemgetter
 
-from precede.checker.core.explanation.like_steps import name_messages
 from precede.checker.core.property_records import find_culprit
 from precede.checker.core.property_records.record import Culprit
 from precede.checker.core.trace.data import Trace, TracePacket
@@ -23,6 +22,7 @@ from precede.checker.core.trace.lifetimes import (
     sender_waits,
 )
 from precede.checker.core.trace.signals import name_packet
+from precede.checker.core.trace.text import name_messages
 from precede.checker.core.trace.values import holds_message, printable
 from .chart import Arrow, Chart, Mark, Row, Wait
 

@@ -5,8 +5,10 @@
 - The lines of each step: `line_probe` adds them to a `line_record`, with their `line_notes`, and `listing` stores them.
   `long_calls` and `failing_call` cover what `run_log` cannot repeat, and `step_listing` finds one step of a trace.
   For a reader, `timeline` puts the lines into the order of time, and `folding` leaves out what repeats.
+- The like steps of a long run, in a sentence: `like_steps`.
 - Why a message is stuck or too early: `reasons` and `reason_text`. `deciding_tests` selects the tests that decided,
   `causes` says why they came out so, and `condition_text` describes both.
+- How a message left its sender, if it waited there: `release`.
 - The line that drops an undelivered message: `dropped_messages`, with a `variable_watch`.
 - Why a user's property is false: `false_property`, by the same means. `state_table` compares the processes.
 - Where the model fails: `failure_text`.

@@ -117,7 +117,9 @@ def _explain_variable(use: Evaluation, variable: Variable) -> list[Evaluation]:
     # `if late: ready = False`, after an initial value: that test has decided.
     is_literal = isinstance(origin.site.node, ast.Constant)
     was_assigned_before = variable.previous_time != 0
-    if origin.guard and is_literal and was_assigned_before:
+    # The test of a loop has not: `progress = False` at the top of its body is an initial value.
+    is_in_branch = origin.guard is not None and not isinstance(origin.guard.site.statement, ast.While)
+    if origin.guard and is_in_branch and is_literal and was_assigned_before:
         return [origin.guard]
     # `ready = True` or `late = []`: the tests that then changed it have decided, or else all that could have.
     changing = [test for test in variable.tests if name in test.site.branches[bool(test.truth)].changes]

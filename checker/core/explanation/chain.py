@@ -1,8 +1,8 @@
 """Finds the *writer chain* of a decision: the lines that gave the deciding tests their values. It follows one rule.
 
 - For each part of the state that a test read, the chain has the line that last wrote it, and the callers of that line.
-- For the header of the message, and any other that was read, it has the lines of the transmitting call that computed
-  it, and the last writers of the parts of the state that these lines read.
+- For each header that a test read, it has the lines of the transmitting call that computed it, and the last writers
+  of the parts of the state that these lines read.
 
 Both come from a backward slice of one call, along the inputs of its links.
 """
@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from precede.models import Packet, Signal
+from precede.models import Message, Packet, Signal
 from ..trace.explanation_data import MAX_CHAIN_LINES, MAX_CHAIN_PARTS, ChainLine, SourceLine
 from ..trace.values import shorten
 from .assignments import UNCHANGED, Link, StateRead
@@ -45,15 +45,14 @@ class Slice:
     headers: list[Link] = field(default_factory=list)
 
 
-def find_chain(run: RunLog, tested: Slice, packet: object) -> tuple[ChainLine, ...]:
+def find_chain(run: RunLog, tested: Slice) -> tuple[ChainLine, ...]:
     """Return the source lines that gave the deciding tests their values. `tested` has the reads of these tests.
 
-    First come the last writers of the state that was read. Then come the lines that computed the header of `packet`,
-    which brought the message, and any other header that was read.
+    First come the last writers of the state that was read. Then come the lines that computed the headers.
     """
     lines = _describe_writers(tested.reads, "test")
     calls = {call.log: call for call in run.calls}
-    headers = list(dict.fromkeys([*find_header(run, packet), *tested.headers]))
+    headers = list(dict.fromkeys(tested.headers))
     for header in headers:  # the list grows if a header was computed from another, as at a relay
         if header.log not in calls or len(lines) >= MAX_CHAIN_LINES:
             continue
@@ -79,6 +78,20 @@ def slice_tests(run: RunLog, call: Call, tests: Iterable[Evaluation]) -> Slice:
         if all(test in tested for test in choosing):
             return found
         tested |= dict.fromkeys(choosing)
+
+
+def depends_on(run: RunLog, evaluations: Iterable[Evaluation], header: Link) -> bool:
+    """Return whether a header has had a share in some values, also by way of the state, such as a buffer in it."""
+    pending, reached = [link for one in evaluations for link in run.flow.origins.get(one, ())], set[Link]()
+    message = getattr(header.evaluation.value, "message", None)
+    while pending and header not in reached:
+        link = pending.pop()
+        # The message itself is no part of its header, also if it has come out of one buffer entry with it.
+        is_message = isinstance(link.assigned, Message) and link.assigned == message
+        if link not in reached and link.time >= header.time and not is_message:
+            reached.add(link)
+            pending += [*link.inputs, *([link.writer] if isinstance(link, StateRead) and link.writer else [])]
+    return header in reached
 
 
 def _slice_call(call: Call, roots: Iterable[Link], updates: Set[Link] | None = None) -> Slice:
@@ -130,7 +143,7 @@ def _describe_writers(reads: Sequence[_Read], read_by: str) -> list[ChainLine]:
     groups: dict[object, list[_Read]] = {}
     for read in _drop_inner_parts(reads):
         evaluation = read.writer.evaluation
-        groups.setdefault((read.writer.log, _quote(evaluation), _list_callers(evaluation)), []).append(read)
+        groups.setdefault((read.writer.log, quote_statement(evaluation), _list_callers(evaluation)), []).append(read)
     lines = []
     for group in groups.values():
         parts = sorted({read.text for read in group})
@@ -160,7 +173,7 @@ def _describe_computation(links: Iterable[Link]) -> list[ChainLine]:
     by_line: dict[SourceLine, Link] = {}
     # The last link of a line wins: the one that makes the header, else one with a value to show, else the latest.
     for link in sorted(filter(_is_computation, links), key=lambda link: (link.is_header, bool(link.value), link.time)):
-        by_line[_quote(link.evaluation)] = link
+        by_line[quote_statement(link.evaluation)] = link
     chosen = sorted(by_line.values(), key=lambda link: -link.time)
     return [describe_link(link)._replace(role="computation") for link in chosen]
 
@@ -176,7 +189,7 @@ def _is_computation(link: Link) -> bool:
 
 def describe_link(link: Link) -> ChainLine:
     """Describe an assignment, with what it gave."""
-    file, line, text = _quote(link.evaluation)
+    file, line, text = quote_statement(link.evaluation)
     is_literal = text.endswith(f" = {link.value.removeprefix('gives ')}")  # `busy = False` needs no "gives False"
     value = "" if is_literal else link.value
     log, execution = link.log, link.evaluation.locate()
@@ -194,7 +207,7 @@ def find_header(run: RunLog, packet: object) -> list[Link]:
 
 def _list_callers(evaluation: Evaluation) -> tuple[SourceLine, ...]:
     """Return the model's lines that called the function of an expression, the innermost first, and each once."""
-    return tuple(dict.fromkeys(map(_quote, _walk_callers(evaluation))))[:MAX_CHAIN_PARTS]
+    return tuple(dict.fromkeys(map(quote_statement, _walk_callers(evaluation))))[:MAX_CHAIN_PARTS]
 
 
 def _walk_callers(evaluation: Evaluation) -> Iterator[Evaluation]:
@@ -203,7 +216,7 @@ def _walk_callers(evaluation: Evaluation) -> Iterator[Evaluation]:
         yield evaluation
 
 
-def _quote(evaluation: Evaluation) -> SourceLine:
+def quote_statement(evaluation: Evaluation) -> SourceLine:
     """Return the first line and the text of the statement around an expression, without a block in it."""
     site, statement = evaluation.site, evaluation.site.statement
     if statement is None or (hasattr(statement, "body") and site.node.lineno != statement.lineno):

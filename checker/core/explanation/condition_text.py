@@ -10,8 +10,9 @@ An `Evaluation` is one execution of an expression of the model, its `site`. It h
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from types import ModuleType
+from typing import NamedTuple
 
 from precede.models import Model
 from ..trace.explanation_data import Condition
@@ -19,7 +20,6 @@ from ..trace.values import shorten
 from .buffer_entries import SCALARS
 from .causes import called_name, is_constant, list_causes, without_not
 from .evaluations import Evaluation, Variable
-from .probes import Site
 
 MAX_CONDITIONS = 8
 """The most tests that one explanation lists."""
@@ -28,47 +28,78 @@ MAX_INSTANCES = 4
 MAX_SLICE = 2000
 """The most evaluations that are visited for one explanation."""
 MAX_TEXT_LENGTH = 200
-CONNECTIVES = (ast.BoolOp, ast.Name, ast.NamedExpr)
+CONNECTIVES = (ast.BoolOp, ast.IfExp, ast.Name, ast.NamedExpr)
 ITERATORS = ("zip", "enumerate", "map")
 """Built-in functions whose result is not worth showing, so their arguments are shown."""
+
+
+class _Test(NamedTuple):
+    """An evaluation that deserves a line, with its row of values, and the tests that are listed under it."""
+
+    evaluation: Evaluation
+    row: str
+    causes: list[_Test]
 
 
 def describe_conditions(roots: Sequence[Evaluation]) -> tuple[Condition, ...]:
     """Describe the evaluations `roots`, each followed by its causes, which are one level deeper.
 
-    An expression that ran several times with one outcome, as in a loop, gives one `Condition`, with a row of values
-    such as "stamp[2] = 2, clock[2] = 0" for each time.
+    An expression that ran several times with one outcome and like causes, as in a loop, gives one `Condition`. That
+    has a row of values, such as "stamp[2] = 2, clock[2] = 0", for each time.
     """
-    conditions: dict[tuple[Site, str], Condition] = {}  # by expression and outcome
-    for evaluation, depth, row in _walk_causes(roots):
-        site, outcome = evaluation.site, describe_outcome(evaluation)
-        first = Condition(site.file, site.node.lineno, shorten(site.text, MAX_TEXT_LENGTH), outcome, (), depth)
-        known = conditions.get((site, outcome), first._replace(execution=evaluation.locate()))
-        conditions[site, outcome] = known._replace(values=(*known.values, row))
-    return tuple(one._replace(values=_abridge_rows(one.values)) for one in list(conditions.values())[:MAX_CONDITIONS])
+    conditions = _describe_tests(_find_tests(roots)[0], parent=None, depth=0)[:MAX_CONDITIONS]
+    return tuple(one._replace(values=_abridge_rows(one.values)) for one in conditions)
 
 
 def list_tested(roots: Sequence[Evaluation]) -> list[Evaluation]:
     """Return the evaluations that `describe_conditions` describes."""
-    return [*roots, *(evaluation for evaluation, _, _ in _walk_causes(roots))]
+    return [*roots, *(test.evaluation for test in _find_tests(roots)[1])]
 
 
-def _walk_causes(roots: Sequence[Evaluation]) -> Iterator[tuple[Evaluation, int, str]]:
-    """Yield, depth first, each evaluation that deserves a line, with its depth and its row of values."""
-    pending, seen = [(root, 0) for root in reversed(roots)], set[Evaluation]()
+def _describe_tests(tests: Sequence[_Test], parent: Evaluation | None, depth: int) -> list[Condition]:
+    """Describe the causes of one evaluation, the `parent`. Those that had run before it began are in the past tense."""
+    groups: dict[object, list[Condition]] = {}
+    for evaluation, row, causes in tests if depth < MAX_CONDITIONS else ():
+        site, is_past = evaluation.site, parent is not None and evaluation.time < parent.time
+        text, outcome = shorten(site.text, MAX_TEXT_LENGTH), _describe_outcome(evaluation, is_past)
+        lines = [Condition(site.file, site.node.lineno, text, outcome, (row,), depth, evaluation.locate())]
+        lines += _describe_tests(causes, parent if is_past else evaluation, depth + 1)
+        shape = tuple(line._replace(values=(), execution=None) for line in lines)
+        if known := groups.get(shape):
+            lines = [old._replace(values=old.values + new.values) for old, new in zip(known, lines, strict=True)]
+        groups[shape] = lines
+    return [line for lines in groups.values() for line in lines]
+
+
+def _find_tests(roots: Sequence[Evaluation]) -> tuple[list[_Test], list[_Test]]:
+    """Return the outermost tests, and all of them."""
+    outermost, found, seen = list[_Test](), list[_Test](), set[Evaluation]()
+    pending: list[tuple[Evaluation, _Test | None]] = [(root, None) for root in reversed(roots)]
     while pending and len(seen) < MAX_SLICE:
-        evaluation, depth = pending.pop()
+        evaluation, parent = pending.pop()
         is_cause, evaluation = evaluation not in roots, without_not(evaluation)
-        if evaluation in seen or (is_cause and (is_constant(evaluation) or called_name(evaluation) == "isinstance")):
+        if evaluation in seen or (is_cause and is_constant(evaluation)):
             continue
         seen.add(evaluation)
-        causes, node = list_causes(evaluation), evaluation.site.node
-        # The first line says where the model decided. Below it, a mere connective would only repeat its operands.
-        is_connective = isinstance(node, ast.IfExp) or (depth > 0 and isinstance(node, CONNECTIVES))
-        if not (causes and is_connective):
-            yield evaluation, depth, _format_row(evaluation, has_causes=bool(causes))
-            depth += 1
-        pending += [(cause, depth) for cause in reversed(causes)]
+        causes = list_causes(evaluation)
+        if _deserves_line(evaluation, parent and parent.evaluation, has_causes=bool(causes)):
+            found.append(_Test(evaluation, _format_row(evaluation, has_causes=bool(causes)), []))
+            (parent.causes if parent else outermost).append(found[-1])
+            parent = found[-1]
+        pending += [(cause, parent) for cause in reversed(causes)]
+    return outermost, found
+
+
+def _deserves_line(evaluation: Evaluation, parent: Evaluation | None, has_causes: bool) -> bool:
+    """Return False for a test of a type inside a helper, and for a connective that would only repeat its causes."""
+    node = evaluation.site.node
+    if parent is None:  # the first line says where the model decided
+        return not (has_causes and isinstance(node, ast.IfExp))
+    # What stands under `a and b` is read as the values of `a` and `b`, so the causes of these cannot stand for them.
+    is_operand = isinstance(parent.site.node, ast.BoolOp) and evaluation.time > parent.time
+    if is_operand and not isinstance(node, ast.BoolOp | ast.NamedExpr):
+        return True
+    return called_name(evaluation) != "isinstance" and not (has_causes and isinstance(node, CONNECTIVES))
 
 
 def _format_row(evaluation: Evaluation, has_causes: bool) -> str:
@@ -88,25 +119,26 @@ def _abridge_rows(rows_of_values: Sequence[str]) -> tuple[str, ...]:
     return tuple(rows)
 
 
-def describe_outcome(evaluation: Evaluation) -> str:
+def _describe_outcome(evaluation: Evaluation, is_past: bool) -> str:
     """Return the words that follow an expression in an explanation, such as "is false"."""
+    verb = "was" if is_past else "is"
     if evaluation.site.role == "except":
-        return "is raised"
+        return f"{verb} raised"
     if not evaluation.shown:
-        return "fails"
+        return "failed" if is_past else "fails"
     if evaluation.site.role == "result" and evaluation.shown == evaluation.site.text:
-        return "is returned"
-    return f"is {evaluation.shown.lower() if evaluation.shown in ('True', 'False') else evaluation.shown}"
+        return f"{verb} returned"
+    return f"{verb} {evaluation.shown.lower() if evaluation.shown in ('True', 'False') else evaluation.shown}"
 
 
-def _operand_values(test: Evaluation) -> list[str]:
-    """Return `stamp[2] = 2` for each variable, item or call that a test uses."""
+def _operand_values(test: Evaluation, with_inputs: bool = True) -> list[str]:
+    """Return `stamp[2] = 2` for each variable, item or call that a test uses; `with_inputs`, also for its formula."""
     if isinstance(test.site.node, ast.Name | ast.Attribute):
         return []
-    return [text for operand in test.operands for text in _values_in(operand)]
+    return [text for operand in test.operands for text in _values_in(operand, with_inputs)]
 
 
-def _values_in(evaluation: Evaluation) -> list[str]:
+def _values_in(evaluation: Evaluation, with_inputs: bool = True) -> list[str]:
     """Return the texts such as `stamp[2] = 2` for one operand of a test, or for its parts if it is a formula."""
     node = evaluation.site.node
     if not _is_worth_showing(evaluation):
@@ -119,14 +151,15 @@ def _values_in(evaluation: Evaluation) -> list[str]:
         or isinstance(node, ast.Constant | ast.GeneratorExp)
         or called_name(evaluation) in ITERATORS
     ):
-        return _operand_values(evaluation)
+        return _operand_values(evaluation, with_inputs)
     label = indexed_source(evaluation)
     if not evaluation.shown or label.endswith(f".{evaluation.shown}"):  # the latter is a member of an enum
         return []
     name = node.id if isinstance(node, ast.Name) else label
     text = " = ".join(dict.fromkeys([name, label, evaluation.shown]))  # `x = clock[2] = 0`, without repeating a part
-    formula = _find_assigned_formula(evaluation.variable)
-    return [text, *_operand_values(formula)] if formula else [text]
+    formula = _find_assigned_formula(evaluation.variable) if with_inputs else None
+    inputs = ", ".join(dict.fromkeys(_operand_values(formula, with_inputs=False))) if formula else ""
+    return [f"{text} (from {inputs})" if inputs else text]  # these may have changed since
 
 
 def _is_worth_showing(operand: Evaluation) -> bool:
@@ -141,14 +174,15 @@ def _find_assigned_formula(variable: Variable | None) -> Evaluation | None:
     if variable is None or not isinstance(variable.target, ast.Name) or variable.origin.iterable is not None:
         return None
     origin = variable.origin
-    return origin if isinstance(origin.site.node, ast.BinOp) and isinstance(origin.value, SCALARS) else None
+    is_formula = isinstance(origin.site.node, ast.BinOp) and isinstance(origin.value, SCALARS)
+    return origin if is_formula and not variable.updates else None
 
 
 def indexed_source(evaluation: Evaluation) -> str:
     """Return the source of an expression with the values of its indices: stamp[2] for stamp[k + 1]."""
     node, operands = evaluation.site.node, evaluation.operands
-    if isinstance(node, ast.Name) and evaluation.variable:
-        return _source_of_item(node.id, evaluation.variable) or node.id
+    if evaluation.sequence and evaluation.variable:
+        return f"{indexed_source(evaluation.sequence)}[{evaluation.variable.origin.index}]"
     if isinstance(node, ast.Attribute) and operands:
         return f"{indexed_source(operands[0])}.{node.attr}"
     if isinstance(node, ast.Subscript) and len(operands) == 2 and not isinstance(node.slice, ast.Slice):
@@ -158,14 +192,14 @@ def indexed_source(evaluation: Evaluation) -> str:
     return shorten(evaluation.site.text, MAX_TEXT_LENGTH)
 
 
-def _source_of_item(name: str, variable: Variable) -> str | None:
-    """Return `clock[2]` for a variable that takes the items of `clock` from `zip` or `enumerate`."""
-    item = variable.origin
-    sources = _match_targets(variable.target, item.iterable) if item.iterable else {}
-    source = sources.get(name)
-    if source is None or not isinstance(source.site.node, ast.Name | ast.Attribute | ast.Subscript):
+def find_sequence(use: Evaluation) -> Evaluation | None:
+    """Return the evaluation of `clock` for a variable that takes its items, also from `zip` or `enumerate`."""
+    variable = use.variable
+    if variable is None or variable.origin.iterable is None:
         return None
-    return f"{indexed_source(source)}[{item.index}]" if isinstance(source.value, tuple | list) else None
+    source = _match_targets(variable.target, variable.origin.iterable).get(use.site.text)
+    is_named = source is not None and isinstance(source.site.node, ast.Name | ast.Attribute | ast.Subscript)
+    return source if source and is_named and isinstance(source.value, tuple | list) else None
 
 
 def _match_targets(target: ast.expr | None, iterable: Evaluation) -> dict[str, Evaluation]:

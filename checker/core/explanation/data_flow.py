@@ -20,7 +20,7 @@ from precede.models import Model, Packet, Signal, Step
 from ..property_functions import ALL_STATES
 from .assignments import UNCHANGED, Assignments, Link, StateRead
 from .causes import called_name
-from .condition_text import indexed_source
+from .condition_text import find_sequence, indexed_source
 from .evaluations import DECISIONS, Evaluation, Log, Probe, find_deferred_code, list_passed
 from .last_writers import LastWriters, Location, StateReference
 from .parts import SEQUENCES, WHOLE, has_fields, is_atom, normalise_key, parts_of
@@ -104,6 +104,8 @@ class DataFlow:
             origins.add(self._link(evaluation.received))
         elif not (is_received or _is_passed_on(evaluation) or _is_deferred_call(evaluation)):
             origins |= self._find_origins(evaluation)
+        if (sequence := find_sequence(evaluation)) and self._is_item_of(evaluation, sequence):
+            evaluation.sequence = sequence
         if site.role in DECISIONS:
             origins |= self.read_contents(evaluation, value, origins)
         self.origins[evaluation], self.times[evaluation] = origins, next(self._clock)
@@ -118,6 +120,26 @@ class DataFlow:
             is_argument = evaluation.parent and isinstance(evaluation.parent.site.node, ast.Call)
             if is_argument and not isinstance(value, tuple | frozenset):
                 self._old_texts[evaluation] = format_object(value)
+
+    def _is_item_of(self, use: Evaluation, sequence: Evaluation) -> bool:
+        """Return whether the variable of a loop still has the item at its position in the sequence of that name."""
+        index = use.variable.origin.index if use.variable else 0
+        return index < len(sequence.value) and sequence.value[index] is use.value and self._is_current(sequence)
+
+    def _is_current(self, place: Evaluation) -> bool:
+        """Return whether a variable, an attribute or an item would now give the object that it gave before."""
+        match place.site.node, place.operands:
+            case ast.Name(name), _:
+                value, _ = self._look_up(place.probe, name)
+                is_item = place.sequence is None or self._is_item_of(place, place.sequence)
+                return is_item and (value is UNKNOWN or value is place.value)
+            case ast.Attribute(_, name), [owner]:
+                return parts_of(owner.value).get(name, place.value) is place.value and self._is_current(owner)
+            case ast.Subscript(_, index), [owner, key] if not isinstance(index, ast.Slice):
+                position = normalise_key(owner.value, key.value)
+                is_there = position is not WHOLE and parts_of(owner.value).get(position) is place.value
+                return is_there and self._is_current(owner)
+        return False
 
     def store(self, value: Evaluation, updated: Any) -> None:
         """Record an assignment, an update such as `+=`, or a `del`."""
@@ -149,7 +171,7 @@ class DataFlow:
             is_iterable = evaluation.site.role == "iterable" and not evaluation.iterable
             if evaluation.iterable:
                 found |= self.origins.get(evaluation, set())
-            elif not is_iterable or self._is_empty(evaluation):
+            elif not is_iterable or self.is_empty(evaluation):
                 origins = self.origins.get(evaluation, set())
                 found |= origins | self.read_contents(evaluation, evaluation.value, origins)
         return found
@@ -249,7 +271,7 @@ class DataFlow:
             key = normalise_key(value, index)
         return self._read_part(iterable, value, key, self.origins.get(iterable, set()))
 
-    def _is_empty(self, iterable: Evaluation) -> bool:
+    def is_empty(self, iterable: Evaluation) -> bool:
         """Return whether an iterable is an empty collection, or a view of one."""
         source = iterable.operands[0] if called_name(iterable) in ITERATORS and iterable.operands else iterable
         return source.truth is False
@@ -260,6 +282,8 @@ class DataFlow:
 
     def _find_scope(self, probe: Probe, name: str) -> dict[str, tuple[Any, set[Link]]]:
         """Return the variables of a call or, if only that has the name, of an enclosing function's call."""
+        if name not in probe.free_names:
+            return self._variables[probe]
         calls = chain([probe], (call for call in reversed(probe.log.calls) if call.sites is probe.sites))
         return next((self._variables[call] for call in calls if name in self._variables[call]), self._variables[probe])
 
@@ -295,6 +319,8 @@ class DataFlow:
                 return origins | self.read(operands[1:])  # the index, or the bounds of a slice
             case ast.NamedExpr() | ast.IfExp() | ast.BoolOp() if operands:
                 return self.read(operands[:-1]) | self.origins[operands[-1]]
+            case ast.Call(ast.Name("isinstance" | "type")):  # these read no contents, such as a packet's header
+                return {link for operand in operands for link in self.origins[operand]}
             case ast.Call(ast.Attribute(_, method)) if method in KEYED_METHODS and len(operands) > 1:
                 if isinstance(operands[0].value, dict):
                     return self._call_keyed_method(evaluation, *operands)

@@ -95,6 +95,11 @@ def find_admission(log: Log, message: MessageId, is_received: bool) -> list[Eval
     return sorted(informative, key=lambda test: test.time)
 
 
+def find_selecting_tests(log: Log, message: MessageId, use: Evaluation) -> list[Evaluation]:
+    """Return the tests that have picked the entry of a message from a buffer, before its `use`."""
+    return [test for test in _tests_of(log, message) if test.time < use.time and _selects_entry(test, message)]
+
+
 def _tests_of(log: Log, message: MessageId) -> list[Evaluation]:
     """Return the outermost tests whose subject is the message."""
 

@@ -81,6 +81,8 @@ class Evaluation:
     """The result that it has got without a call: as the variable of `with`, or out of a `StopIteration`."""
     variable: Variable | None = None
     """For a name, what had been done to its variable by then."""
+    sequence: Evaluation | None = None
+    """For the variable of a loop: the list or tuple that it is an item of, if that is still so."""
     iterable: Evaluation | None = None
     index: int = 0
     """For an item: its iterable, and its position there."""
@@ -198,6 +200,8 @@ class Probe:
         self.result: Evaluation | None = None
         """What it has last returned or yielded."""
         self.has_raised = False
+        self.free_names = python.f_code.co_freevars
+        """The variables that it shares with an enclosing function."""
         self.decisions: list[Evaluation] = []
         """Its evaluations that chose a branch."""
         self.variables: dict[str, Variable] = {}
@@ -307,7 +311,7 @@ class Probe:
 
     def _look_up(self, name: str) -> Variable | None:
         """Return a variable of this call or, in a nested function, of an enclosing one."""
-        if name in self.variables or name in self.parameters:
+        if name in self.variables or name not in self.free_names:
             return self.variables.get(name)
         enclosing = (call for call in reversed(self.log.calls) if call.sites is self.sites and name in call.variables)
         return next((call.variables[name] for call in enclosing), None)

@@ -35,8 +35,6 @@ from .twins import (
     with_field,
 )
 
-_HEADER = "The header that {process} transmits in step {step}"
-
 
 class Finding(NamedTuple):
     """The path point that lacks the dependency. `kind` is as in `LostDependency`.
@@ -49,6 +47,8 @@ class Finding(NamedTuple):
     point: Point
     observation: str
     fields: tuple[str, ...] = ()
+    is_of_header: bool = False
+    """Whether the observation is about the contents of a header."""
 
 
 def find_loss(real: FaultyRun) -> Finding | None:
@@ -229,7 +229,7 @@ def _blame_point(real: FaultyRun, path: Sequence[Point], index: int, twin: Twin,
         if is_unchanged:
             seen = "Step {step} does not change the state of {process}"
         else:
-            seen = f"After step {{step}}, {{process}} has the same state as in a run in which {twin.change}"
+            seen = f"After step {{step}}, the state of {{process}} would be the same if {twin.change}"
         return Finding("forgotten" if follows_state else "unrecorded", point, seen)
     if follows_state and point.process != real.overtaken_sender and not lacks_record:
         # The state differs from the twin's, but perhaps only by a count of deliveries, which is no record. So blame the
@@ -239,9 +239,8 @@ def _blame_point(real: FaultyRun, path: Sequence[Point], index: int, twin: Twin,
         is_one_field = not any(isinstance(name, str) for name in fields_of(old))  # such as a bare vector clock
         if show(old) == show(new) or (not is_one_field and set(known).isdisjoint(differing_fields(old, new))):
             return None
-    if twin.undone:
-        return Finding("unsent", point, f"{_HEADER} ignores {twin.undone}")
-    return Finding("unsent", point, f"{_HEADER} is the same in a run in which {twin.change}")
+    seen = f"ignores {twin.undone}" if twin.undone else f"would be the same if {twin.change}"
+    return Finding("unsent", point, f"The header that {{process}} transmits in step {{step}} {seen}", is_of_header=True)
 
 
 def _may_await_signal(real: FaultyRun, path: Sequence[Point], index: int) -> bool:
@@ -265,7 +264,8 @@ def _find_hasty_packet(real: FaultyRun, path: Sequence[Point], twin: Twin) -> Fi
     index = next(index for index, point in enumerate(path) if point.packet)
     has_record = index == 0 or not real.is_same(twin, path[index - 1])
     is_own = path[index].process == real.overtaken_sender
-    return Finding("unsent", path[index], f"{_HEADER} is empty") if has_record and is_own else None
+    seen = "In step {step}, {process} transmits a message while {first} is still undelivered at {receiver}"
+    return Finding("unsent", path[index], seen) if has_record and is_own else None
 
 
 def _blame_counter(real: FaultyRun, path: Sequence[Point], twin: Twin) -> Finding | None:

@@ -53,9 +53,10 @@ def explain_property(item: UserProperty, start: Run, run: RunLog) -> Reason | No
         if parameter != "state":
             owner = f"{parameter}[{call.log.process - 1}]" if parameter in ALL_STATES else parameter
             tested.reads = [read._replace(text=_name_owner(owner, read.text)) for read in tested.reads]
-        chain += find_chain(source, tested, None)
+        chain += find_chain(source, tested)
     chain.sort(key=lambda line: line.role != "test")
     reason = Reason("property", NO_MESSAGE, states[0][1], len(run.steps), item.name, conditions)
+    reason = reason._replace(parameters=tuple(item.needs))
     return reason._replace(chain=tuple(chain[:MAX_CHAIN_LINES]), unrecorded=tuple(run.unrecorded)[:MAX_CHAIN_PARTS])
 
 

@@ -15,6 +15,7 @@ from precede.checker.support.progress import counted, join_with_and
 from ..causal_past import MessageId
 from ..semantics.event_text import DisplayNames
 from ..trace.data import Trace, TraceStep
+from ..trace.text import name_messages
 from ..trace.values import printable
 from .reason_text import Explanation
 
@@ -116,12 +117,3 @@ def _list_clauses(
     for shared, places in actors.items():
         objects = "them" if shared == named and len(shared) > 1 else join_with_and(name_messages(names, sorted(shared)))
         yield f"{join_with_and(places)} {verb if len(places) > 1 else f'{verb}s'} {objects}"
-
-
-def name_messages(names: DisplayNames, messages: Iterable[MessageId]) -> list[str]:
-    """Name messages in their order. Many consecutive ones of one sender become a range, such as "1.2 to 1.9"."""
-    texts = []
-    for _, group in groupby(enumerate(messages), lambda pair: (pair[1][0], pair[1][1] - pair[0])):
-        run = [names.message(message) for _, message in group]
-        texts += [f"{run[0]} to {run[-1]}"] if len(run) >= MIN_LIKE_STEPS else run
-    return texts

@@ -1,4 +1,15 @@
-"""The probe that the rewritten code of a model calls. Besides the expressions, it records each line with its notes."""
+"""The probe that the rewritten code of a model calls. Besides the expressions, it records each line with its notes.
+
+Only the code that `probes` generates calls the public methods here. `probed_calls` puts that code, and a `FunctionLog`,
+into the model's functions for one call. For example:
+
+    def receive(self, state, packet):    with function_log.begin(line, {...}) as probe:
+        for entry in buffer:                 probe.reach(line)
+                                             for entry in probe.iterate(probe.enter(0), buffer):
+                                                 probe.begin_iteration(line), probe.bind("entry")
+            yield entry                          yield probe.suspend(probe.leave(probe.enter(1), entry))
+            await task                           await probe.wait(task)
+"""
 
 from __future__ import annotations
 
@@ -53,6 +64,7 @@ class _IdleProbe:
 
 
 async def _await(awaitable: Awaitable[Any]) -> Any:
+    """Wrap any awaitable in a coroutine, which has `send`, `throw` and `close`."""
     return await awaitable
 
 
@@ -94,7 +106,11 @@ class LineProbe(Probe):
 
     @coroutine
     def wait(self, awaitable: Awaitable[Any]) -> Generator[Any, Any, Any]:
-        """Await a value. While other tasks run, the unfinished evaluations of this call are off the log's stack."""
+        """Await a value. While other tasks run, the unfinished evaluations of this call are off the log's stack.
+
+        A plain `await` does not tell when it suspends and resumes. So this passes each request to the event loop, and
+        each answer back, by itself, as the expansion of `yield from` in PEP 380 does.
+        """
         steps, stack = _await(awaitable), self.log.stack
         resume: Callable[[Any], Any] = steps.send
         received: Any = None
@@ -147,7 +163,7 @@ class LineProbe(Probe):
         super()._finish(evaluation, value)
         if evaluation.site.role == "result":
             self.returned = value
-        if line_notes.may_be_changed(evaluation):
+        if self.log.lines.has_values and line_notes.may_be_changed(evaluation):
             evaluation.old_text = format_object(value)
         self._note(line_notes.describe_evaluation(evaluation))
 
@@ -208,6 +224,8 @@ class LineProbe(Probe):
             self._note(["the loop ends"])
 
     def _note(self, notes: Iterable[str]) -> None:
+        if self.log.lines.is_cutting or not self.log.lines.has_values:
+            return
         with self.log.pause():
             if texts := list(notes):
                 self.log.lines.note(self.frame, texts)

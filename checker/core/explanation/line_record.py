@@ -66,6 +66,8 @@ class LineRecord:
     def __init__(self, cut: range = range(0)) -> None:
         self.entries: list[Entry] = []
         self.count, self.is_cutting, self.is_stopped = 0, False, False
+        self.has_values = True
+        """Whether the entries get their notes and variables, which only a listing needs."""
         self._cut = cut
         self._frames: dict[FrameType, Frame] = {}
         self._running: list[Frame] = []
@@ -193,7 +195,7 @@ class LineRecord:
         return entry
 
     def _read_variables(self, python: FrameType) -> dict[str, str]:
-        variables = {} if self.is_cutting else python.f_locals
+        variables = python.f_locals if self.has_values and not self.is_cutting else {}
         return {name: format_object(value) for name, value in variables.items() if name not in HIDDEN_VARIABLES}
 
 

@@ -113,10 +113,6 @@ class _AbridgedProbe(LineProbe):
         if self._count():
             super()._add_item(iterable, index, value)
 
-    def _note(self, notes: Iterable[str]) -> None:
-        if not self.log.lines.is_cutting:
-            super()._note(notes)
-
     def _count(self) -> bool:
         """Count an expression, and return whether to record it."""
         self.log.counted += 1

@@ -43,8 +43,13 @@ class _TimeIsUp(Stop):
     """The experiments have taken `MAX_SECONDS`."""
 
 
-def find_lost_dependency(trace: Trace, start: Run, steps: Sequence[StepTaken]) -> LostDependency | None:
-    """Return the step that experiments on the run from `start` through `steps` single out, with no `lines`."""
+def find_lost_dependency(
+    trace: Trace, start: Run, steps: Sequence[StepTaken], with_headers: bool
+) -> LostDependency | None:
+    """Return the step that experiments on the run from `start` through `steps` single out, with no `lines`.
+
+    A finding about a header counts only `with_headers`: it explains nothing if no test has read one.
+    """
     violation = trace.violation
     if violation is None or violation.property != CAUSAL_ORDER.name or start.calls.model.semantic:
         return None
@@ -66,7 +71,7 @@ def find_lost_dependency(trace: Trace, start: Run, steps: Sequence[StepTaken]) -
             finding = find_loss(real := FaultyRun(start, steps, receiver, early, violation.before))
     except (PrecedeError, _TimeIsUp):
         return None
-    return finding and _describe(trace, finding, real)
+    return _describe(trace, finding, real) if finding and (with_headers or not finding.is_of_header) else None
 
 
 def _describe(trace: Trace, finding: Finding, real: FaultyRun) -> LostDependency:

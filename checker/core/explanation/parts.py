@@ -9,7 +9,7 @@ from types import ModuleType
 from typing import Any
 
 from precede.models import Message, Model, Packet
-from ..trace.values import encode, format_named, is_struct_dict
+from ..trace.values import encode, format_key, is_struct_dict
 from .buffer_entries import COLLECTIONS, SCALARS, read_fields
 from .value_text import format_object
 
@@ -59,7 +59,7 @@ def name_part(value: Any, path: Path, first_index: int) -> str:
             name += f".{key}" if depth else key
         else:
             shown = (
-                key + first_index if isinstance(value, SEQUENCES) and type(key) is int else format_named(encode(key, 1))
+                key + first_index if isinstance(value, SEQUENCES) and type(key) is int else format_key(encode(key, 1))
             )
             name += f"{'' if depth else 'state'}[{shown}]"
         value = parts_of(value).get(key)

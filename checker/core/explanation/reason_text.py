@@ -13,7 +13,7 @@ A sentence that names a step or a line, or quotes source, is a `Phrase`, from wh
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from itertools import groupby
@@ -23,15 +23,27 @@ from precede.checker.support.errors import PrecedeError
 from precede.checker.support.progress import join_with_and
 from ..causal_past import MessageId
 from ..trace.data import Delivery, Trace
-from ..trace.explanation_data import MAX_REASONS, ChainLine, Condition, Execution, LostDependency, Reason, SourceLine
+from ..trace.explanation_data import (
+    MAX_REASONS,
+    TAKES,
+    ChainLine,
+    Condition,
+    Execution,
+    LostDependency,
+    Reason,
+    SourceLine,
+)
 from ..trace.lifetimes import find_stuck_messages, is_in_no_field
 from ..trace.phrase import Phrase, name_line, name_step, quote_code
+from ..trace.text import name_messages
 from ..trace.values import CLASS, format_fields, holds_message, printable, shorten
 from .assignments import UNCHANGED
 from .state_table import Cells, StateTable, align_table, build_state_table
 
 MAX_FIELD_LENGTH = 400
 MAX_CHANGES = 3
+MAX_INITIAL_LENGTH, MAX_UNCHANGED_LENGTH = 49, 34
+"""So many characters of parts fit into a line of 80, beside the words that say that they are unchanged."""
 MAX_SECTION_LINES = 10
 """Of a longer section of the writer chain, the terminal shows only the latest lines."""
 NO_SOURCE_OF_PROGRAM = "precede does not see the source of a program, so it cannot name the test."
@@ -106,7 +118,7 @@ def explain_messages(trace: Trace) -> list[Explanation]:
     if trace.is_of_log or trace.is_of_replicas or not (wrong or stuck):
         return []
     trace = add_listing(trace)
-    reasons = {(reason.message, reason.process): reason for reason in trace.reasons}
+    reasons = {(reason.message, reason.process): reason for reason in trace.reasons if reason.kind != "released"}
     if wrong is None:
         dropped = {copy for copy, reason in reasons.items() if reason.drop}
         explained = sorted(stuck, key=lambda copy: copy not in reasons)[:MAX_REASONS]
@@ -118,7 +130,17 @@ def explain_messages(trace: Trace) -> list[Explanation]:
             tests = tuple(one._replace(execution=None) for one in wait.conditions)
             distinct.setdefault((wait.message, tests), wait)
         return list(distinct.values())
-    return _explain_delivery(trace, wrong, reasons.get(wrong))
+    releases = [_explain_release(trace, reason) for reason in trace.reasons if reason.kind == "released"]
+    loss = trace.lost_dependency
+    if releases and loss and loss.kind == "unsent" and not any(one.chain for one in reasons.values()):
+        trace = replace(trace, lost_dependency=None)  # it would only say again that the message has left
+    found = _explain_delivery(trace, wrong, reasons.get(wrong))
+    if not (releases and found):
+        return releases or found
+    # If the receiver has tested nothing, there is no more to say of it than the remarks.
+    release, admission = releases[0]._replace(step=found[0].step), found[0]
+    is_tested = admission.conditions or admission.chain
+    return [release, *found] if is_tested else [release._replace(remarks=admission.remarks)]
 
 
 def explanation_lines(trace: Trace, explanations: Sequence[Explanation], verbose: bool = False) -> list[str]:
@@ -129,14 +151,14 @@ def explanation_lines(trace: Trace, explanations: Sequence[Explanation], verbose
 def explanation_rows(trace: Trace, explanations: Sequence[Explanation], verbose: bool = False) -> list[Row]:
     """Return all that the terminal and the page say of the explanations, each after an empty row.
 
-    Unless `verbose`, all but the first only have their tests, and a final state is listed only for want of tests.
-    A line of the source is quoted once, and from then on named by its file and number.
+    Unless `verbose`, all stuck messages but the first only have their tests, and a final state is listed only for
+    want of tests. A line of the source is quoted once, and from then on named by its file and number.
     """
     rows: list[Row] = []
     listed: set[int] = set()  # the processes whose final states have been shown
     quoted: set[SourceLine] = set()
     for group, one in enumerate(explanations):
-        is_whole = verbose or group == 0
+        is_whole = verbose or group == 0 or trace.wrong_delivery is not None
         own = _test_rows(one)
         if one.table:
             own += [Row(one.table.title), *(Row(text, cells=cells) for text, cells in align_table(one.table.rows))]
@@ -178,6 +200,13 @@ def _explain_property(trace: Trace, reason: Reason) -> Explanation:
     return found._replace(tested=reason.step, chain=_list_sections(trace, reason))
 
 
+def _explain_release(trace: Trace, reason: Reason) -> Explanation:
+    sentence = f"Why {trace.names.process(reason.process)} transmits {trace.names.message(reason.message)}: in "
+    sentence = Phrase(sentence, name_step(reason.step), f", {reason.method} released it here:")
+    found = Explanation(reason.message, reason.process, sentence, reason.conditions)
+    return found._replace(tested=reason.step, chain=_list_sections(trace, reason))
+
+
 def _explain_delivery(trace: Trace, delivery: Delivery, reason: Reason | None) -> list[Explanation]:
     """Give the receiver's tests, the writer chain that led to them, and what the experiments showed."""
     message, process = delivery
@@ -192,20 +221,20 @@ def _explain_delivery(trace: Trace, delivery: Delivery, reason: Reason | None) -
         return old + _explain_delivery(replace(trace, lost_dependency=None), delivery, reason)
     remarks = [_describe_loss(loss)] if loss else []
     loss_step = loss.step if loss else None
-    if not (reason and (reason.conditions or reason.chain)):  # with nothing to quote, the remarks are the sentence
+    if not (reason and reason.method):  # with no record of the call, the remarks are the sentence
         if reason:
             remarks += _describe_unrecorded(reason)
         sentence = Phrase(*[part for remark in remarks for part in (" ", remark)][1:])
         return [Explanation(message, process, sentence, step=loss_step)] if remarks else []
     deed = f"let it through after {_name_tests(reason)}:" if reason.conditions else "delivered it."
-    sentence = f"Why {trace.names.message(message)} is delivered at {trace.names.place(process)}: "
-    sentence = Phrase(sentence, "in ", name_step(reason.step), f", {reason.method} {deed}")
+    question = f"Why {trace.names.message(message)} is delivered at {trace.names.place(process)}: "
+    sentence = Phrase(question, "in ", name_step(reason.step), f", {reason.method} {deed}")
     found = Explanation(message, process, sentence, reason.conditions, (*remarks, *_list_caveats(trace, reason)))
     return [found._replace(step=loss_step, tested=reason.step, chain=_list_sections(trace, reason))]
 
 
 def _describe_loss(loss: LostDependency) -> str:
-    is_of_state = loss.kind in ("unrecorded", "forgotten", "unprotected") and loss.values
+    is_of_state = loss.kind in ("forgotten", "unprotected") and loss.values
     changes = Phrase(" In ", name_step(loss.step), ", ", "; ".join(loss.values[:MAX_CHANGES]))
     return Phrase(loss.observation, ".", changes if is_of_state else "")
 
@@ -246,14 +275,25 @@ def _section_rows(trace: Trace, section: ChainSection, quoted: set[SourceLine], 
     """Return the title and the lines of a section. `quoted` has the lines of the source that the reader has seen."""
     initial = [] if verbose else list(filter(_is_initial_writer, section.lines))
     written = [line for line in section.lines if line not in initial]
-    shown = written if verbose else written[:MAX_SECTION_LINES]
+    shown = written if verbose else list(_abridge_unchanged(written))[:MAX_SECTION_LINES]
     rows = [Row(section.title)]
     rows += [Row(text, line.step) for line in shown for text in _describe_chain_line(trace, line, quoted)]
     if len(shown) < len(written):
         rows.append(Row(f"  and {len(written) - len(shown)} more, which --verbose lists"))
     if initial:
-        rows.append(Row(f"  {_join_parts(initial)}, not written since the start"))
+        rows.append(Row(f"  {', '.join(_abridge_parts(initial, MAX_INITIAL_LENGTH))}, not written since the start"))
     return rows
+
+
+def _abridge_unchanged(lines: Sequence[ChainLine]) -> Iterator[ChainLine]:
+    """Yield the lines. One that has changed nothing comes only once for each process, and names few of its parts."""
+    seen = set()
+    for line in lines:
+        if not (line.parts and line.value.endswith(UNCHANGED)):
+            yield line
+        elif (place := (line.process, line.file, line.line)) not in seen:
+            seen.add(place)
+            yield line._replace(parts=_abridge_parts([line], MAX_UNCHANGED_LENGTH))
 
 
 def _describe_chain_line(trace: Trace, line: ChainLine, quoted: set[SourceLine]) -> list[str]:
@@ -296,15 +336,19 @@ def _writer_lines(source: str, writer: ChainLine, quoted: set[SourceLine]) -> li
     return lines
 
 
-def _join_parts(lines: Sequence[ChainLine]) -> str:
-    """List the parts of several lines. Those of one line may end with "and 3 more"."""
+def _abridge_parts(lines: Sequence[ChainLine], max_length: int) -> tuple[str, ...]:
+    """Return the first parts of some lines, and "and 3 more" for those that do not fit. Each line may end so, too."""
     parts, more = [], 0
     for part in (part for line in lines for part in line.parts):
         if found := re.fullmatch(r"and (\d{1,9}) more", part):
             more += int(found[1])
         else:
             parts.append(part)
-    return ", ".join([*parts, f"and {more} more"] if more else parts)
+    while True:
+        texts = (*parts, f"and {more} more") if more else tuple(parts)
+        if len(parts) <= 1 or len(", ".join(texts)) <= max_length:
+            return texts
+        parts, more = parts[:-1], more + 1
 
 
 def _name_time(line: ChainLine) -> str:
@@ -323,7 +367,7 @@ def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason
     cause = _describe_wait(trace, reason, is_refused, bool(buffer))
     remarks = []
     if reason and reason.since and not reason.changes:
-        since = join_with_and([trace.names.message(one) for one in reason.since])
+        since = join_with_and(name_messages(trace.names, reason.since))
         remarks.append(f"After that test, {trace.names.process(process)} delivered {since}.")
     if is_gone := is_in_no_field(trace, message, process):
         remarks.append(f"No field of the final state of {trace.names.process(process)} holds {name}.")
@@ -360,7 +404,9 @@ def _describe_wait(trace: Trace, reason: Reason | None, is_refused: bool, is_buf
 
 
 def _name_tests(reason: Reason) -> str:
-    return "this test" if sum(not one.depth for one in reason.conditions) == 1 else "these tests"
+    return (
+        "this test" if sum(not one.depth and one.outcome != TAKES for one in reason.conditions) == 1 else "these tests"
+    )
 
 
 def _list_caveats(trace: Trace, reason: Reason) -> list[str]:

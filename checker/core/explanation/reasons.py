@@ -14,10 +14,19 @@ from ..causal_past import MessageId, id_of
 from ..properties import UserProperty
 from ..semantics import Run, StepTaken
 from ..trace.data import Delivery, Trace
-from ..trace.explanation_data import MAX_CHAIN_PARTS, MAX_LOSS_ROWS, MAX_REASONS, ChainLine, Reason, SourceLine
+from ..trace.explanation_data import (
+    MAX_CHAIN_PARTS,
+    MAX_LOSS_ROWS,
+    MAX_REASONS,
+    TAKES,
+    ChainLine,
+    Condition,
+    Reason,
+    SourceLine,
+)
 from ..trace.lifetimes import find_stuck_messages, is_in_no_field
 from ..trace.values import encode, format_fields, holds_message, shorten
-from .chain import describe_link, find_chain, slice_tests
+from .chain import depends_on, describe_link, find_chain, find_header, quote_statement, slice_tests
 from .condition_text import describe_conditions, list_tested
 from .deciding_tests import find_admission, find_last_test, find_passing_over, find_refusal, find_skipped_scan
 from .dropped_messages import StateChange, find_drop
@@ -25,8 +34,8 @@ from .evaluations import DECISIONS, Evaluation
 from .false_property import explain_property
 from .listing import build_listing, list_assigned
 from .lost_dependency import find_lost_dependency
-from .missed_delivery import find_missed_delivery
 from .parts import Path, format_part, name_part, parts_of
+from .release import find_release, list_transmissions
 from .run_log import Call, RunLog, has_internal_steps
 from .value_text import MAX_VALUE_LENGTH, shorten_pair
 
@@ -40,7 +49,6 @@ def add_explanations(trace: Trace, start: Run, steps: Sequence[StepTaken], item:
     `item` is the user's property that the run violates, if any.
     """
     run = RunLog(start, steps[: trace.violated_after])
-    loss = find_lost_dependency(trace, start, run.steps)
     finder = _ReasonFinder(run)
     delivery = trace.wrong_delivery
     if delivery is not None:
@@ -59,6 +67,11 @@ def add_explanations(trace: Trace, start: Run, steps: Sequence[StepTaken], item:
             known = reason or Reason(kind, *copy, step=len(run.steps), method="", conditions=())
             found[copy] = known._replace(unrecorded=unrecorded)
     reasons = tuple(reason for reason in found.values() if reason is not None)
+    has_read_header = any(line.role == "computation" for reason in reasons for line in reason.chain)
+    is_all_recorded = run.last_gap < 0 and not unrecorded
+    loss = find_lost_dependency(trace, start, run.steps, with_headers=has_read_header or not is_all_recorded)
+    if delivery and reasons and (release := finder.explain_release(reasons[0])):
+        reasons += (release._replace(unrecorded=unrecorded),)
     if item and (of_property := explain_property(item, start, run)):
         reasons = (of_property,)
     if loss and reasons:
@@ -84,6 +97,24 @@ class _ReasonFinder:
         tests = find_admission(call.log, own_id, is_received=_message_of(call) == own_id)
         return self._build_reason("admitted", message, call, tests)
 
+    def explain_release(self, admission: Reason) -> Reason | None:
+        """Return how a message that was delivered wrongly left its sender or a relay, if it had waited there.
+
+        If it has not, but its receiver has made no test, return the tests before its last transmission, if any.
+        """
+        message, own_id = admission.message, self._id_in_model(admission.message)
+        calls = list(list_transmissions(self.run, message, admission.process))
+        waited = [call for call in calls if _message_of(call) != own_id]
+        for call in waited[-1:] if waited or admission.conditions else calls[:1]:
+            tests, source = find_release(call.log, own_id)
+            reason = self._build_reason("released", message, call, tests)
+            if source and waited:
+                taking = Condition(*quote_statement(source), TAKES, (), 0, source.locate())
+                return reason._replace(conditions=(*reason.conditions, taking))
+            if tests:
+                return reason
+        return None
+
     def explain_wait(self, message: MessageId, process: int) -> Reason | None:
         """Return the test that refuses a message in the last state, or after which it last stayed in a buffer."""
         refused = [transit for transit in self.run.steps[-1].waiting if transit.packet.to == process]
@@ -94,7 +125,7 @@ class _ReasonFinder:
         lacks_test = reason is None or reason.kind == "untested"
         if offered and lacks_test and (call := self.run.offer(process, offered[0])):
             return self._build_reason("refused", message, call, find_refusal(call.log))
-        return reason and reason._replace(missed=find_missed_delivery(self.run, reason, self._id_in_model(message)))
+        return reason
 
     def _explain_buffering(self, message: MessageId, process: int) -> Reason | None:
         """Return why a message stays in the buffer of a process: the tests of the latest call that passed it over.
@@ -109,16 +140,21 @@ class _ReasonFinder:
         for call in calls:
             state = encode(call.before if call.after is None else call.after)
             buffers = {name.rpartition(".")[2] for name, _ in format_fields(state, lambda x: holds_message(x, own_id))}
-            if tests := find_passing_over(call.log, own_id) or find_skipped_scan(call.log, buffers):
-                return self._build_wait("passed over", message, call, tests)
+            if tests := find_passing_over(call.log, own_id):
+                return self._add_sequel(self._build_reason("passed over", message, call, tests), call, tests)
+            if tests := find_skipped_scan(call.log, buffers):
+                reason = self._build_reason("passed over", message, call, tests, is_examined=False)
+                return self._add_sequel(reason, call, tests)
             # This call has brought the message, so no earlier one can have tested it.
             if _message_of(call) == own_id and not holds_message(encode(call.before), own_id):
-                return self._build_wait("untested", message, call, find_last_test(call.log))
+                tests = find_last_test(call.log)
+                reason = self._build_reason("untested", message, call, tests, is_examined=False)
+                return self._add_sequel(reason, call, tests)
         return None
 
-    def _build_wait(self, kind: str, message: MessageId, call: Call, tests: Sequence[Evaluation]) -> Reason:
+    def _add_sequel(self, reason: Reason, call: Call, tests: Sequence[Evaluation]) -> Reason:
         """Return the reason for a buffered message, with what its process has done since the tests."""
-        reason = self._build_reason(kind, message, call, tests)
+        message = reason.message
         reason = reason._replace(drop=self._find_drop(message, reason.process))
         if call.after is None:  # the call ran in the final state, so nothing has happened since
             return reason
@@ -133,6 +169,7 @@ class _ReasonFinder:
         evaluations = (evaluation for later in calls for evaluation in later.log.evaluations)
         repeats = (repeat for repeat in evaluations if repeat.site is test.site and not repeat.iterable)
         is_retested = any(times.get(repeat, 0) > times.get(test, 0) for repeat in repeats)
+        is_retested |= self.run.last_gap > call.log.step  # then it may have run again
         return reason._replace(since=self._delivered_since(call, test), is_retested=is_retested)
 
     def _find_drop(self, message: MessageId, process: int) -> tuple[ChainLine, ...]:
@@ -145,13 +182,21 @@ class _ReasonFinder:
         line = find_drop(self.run.model, calls, self._id_in_model(message), waiting)
         return (line,) if line else ()
 
-    def _build_reason(self, kind: str, message: MessageId, call: Call, tests: Sequence[Evaluation]) -> Reason:
-        """Describe the tests, and add their writer chain."""
-        own_id = self._id_in_model(message)
+    def _build_reason(
+        self, kind: str, message: MessageId, call: Call, tests: Sequence[Evaluation], is_examined: bool = True
+    ) -> Reason:
+        """Describe the tests, and add their writer chain. `is_examined`: they are tests of the message itself."""
+        own_id, tested = self._id_in_model(message), list_tested(tests)
         arrivals = (earlier for earlier in self.run.calls_at(call.log.process) if _message_of(earlier) == own_id)
         arrival = call if call.refused else next(arrivals, call)
-        chain = find_chain(self.run, slice_tests(self.run, call, list_tested(tests)), arrival.input)
-        conditions = describe_conditions(tests)
+        reads = slice_tests(self.run, call, tested)
+        if is_examined and (call.refused or _message_of(arrival) == own_id):
+            # The slice ends at a buffer that holds the header. And a loop over an empty header makes no test at all.
+            loops = (one for one in call.log.evaluations if one.site.role == "iterable" and not one.iterable)
+            users = [*tested, *filter(self.run.flow.is_empty, loops)]
+            headers = find_header(self.run, arrival.input)
+            reads.headers[:0] = [header for header in headers if depends_on(self.run, users, header)]
+        conditions, chain = describe_conditions(tests), find_chain(self.run, reads)
         return Reason(kind, message, call.log.process, call.log.step, call.method, conditions, chain=chain)
 
     def _find_changes(

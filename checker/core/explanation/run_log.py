@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence, Set
+from math import inf
 from typing import Any, NamedTuple
 
 from precede.models import Message, Model, Packet, Signal, State, Step
@@ -23,10 +24,12 @@ from .evaluations import Log
 from .long_calls import record_lines
 from .probed_calls import Outcome, ProbedModel
 
-MAX_STEPS, MAX_EVALUATIONS = 200, 200_000
+MAX_STEPS, MAX_EVALUATIONS = 200, 30_000
 """Probes make a call far slower, so of a longer run only the last steps are repeated."""
 LAST_STEPS = 10
-"""So many steps are repeated even after `MAX_EVALUATIONS`."""
+"""So many steps may take another `MAX_EVALUATIONS` together. The very last one is repeated in any case."""
+MAX_SHORT_RUN = 20
+"""So is each step of a run that has no more."""
 
 
 class Call(NamedTuple):
@@ -47,7 +50,7 @@ class Call(NamedTuple):
 
 
 class RunLog:
-    """The repeated `calls` of the run from `start` through `steps`. `is_complete` says that none is missing.
+    """The repeated `calls` of the run from `start` through `steps`. `last_gap` is the last step that lacks one, or -1.
 
     No values are followed through a joint step or a very long call. Those are in `listed_calls`, and `is_listed` says
     that each call is in one of the two lists. The steps before `first_step` are not repeated.
@@ -59,10 +62,12 @@ class RunLog:
         self.flow = DataFlow()
         self.calls: list[Call] = []
         self.listed_calls: list[Call] = []
-        self.is_complete = self.is_listed = True
+        self.last_gap, self.is_listed = -1, True
         self.unrecorded: dict[str, None] = {}
         """The code of the model that ran without probes in any call, in order."""
         self._first_step = first_step
+        self._recorded = 0
+        """How many expressions the steps have recorded."""
         self._start = start
         self._probed = ProbedModel(self.model, self.flow.assignments)
         self._states: dict[int, tuple[State, Set[Link]]] = {}
@@ -174,8 +179,8 @@ class RunLog:
         before = tuple(state for state, _ in self._states.values())
         expected = encode(tuple(after.values()))
         self._states |= {process: (state, set()) for process, state in after.items()}
-        self.is_complete = is_found = False
-        if self._is_affordable(number):
+        self.last_gap, is_found = number, False
+        if self._find_budget(number):
             log, is_found = record_lines(
                 self._probed, "joint", (before,), number, 1, lambda joint: is_same_value(encode(joint.states), expected)
             )
@@ -183,11 +188,19 @@ class RunLog:
                 self.listed_calls.append(Call(log, "joint", before, None, after))
         self.is_listed &= is_found
 
-    def _is_affordable(self, step: int) -> bool:
-        """Return whether to repeat a step with probes. A long or costly run has only its later steps repeated."""
+    def _find_budget(self, step: int) -> float:
+        """Return how many expressions may be recorded in a step. Of a long or costly run, only the end is repeated."""
         left = len(self.steps) - step
-        has_room = left < LAST_STEPS or (left < MAX_STEPS and len(self.flow.origins) < MAX_EVALUATIONS)
-        return has_room and step >= self._first_step
+        if step < self._first_step or left >= MAX_STEPS:
+            return 0
+        if not left or len(self.steps) <= MAX_SHORT_RUN:
+            return inf
+        shares = 2 if left < LAST_STEPS else 1
+        return max(shares * MAX_EVALUATIONS - self._recorded, 0)
+
+    def _wants_lines(self) -> bool:
+        """Return whether the lines of further calls will be listed. A whole run is listed only if it has no gap."""
+        return self.is_listed or self._first_step > 0
 
     def _receipt(self, transit: Transit) -> tuple[str, tuple[Any, ...]]:
         """Return the method that takes a packet, and its arguments after the state."""
@@ -202,6 +215,9 @@ class RunLog:
     ) -> None:
         """Repeat a call that gave the state `after`, and transmitted `sent`."""
         log = Log(self.flow, step, process)
+        limit = log.max_evaluations
+        log.max_evaluations = int(min(limit, self._find_budget(step)))
+        log.lines.has_values = self._wants_lines()
         before, self.flow.state_origins = (None, set()) if method == "start" else self._states[process]
 
         def as_step(result: Any) -> Step:
@@ -213,18 +229,18 @@ class RunLog:
             has_deliveries = method in STATE_METHODS or self._has_real_deliveries(found, step, process)
             return has_packets and has_deliveries and is_same_value(encode(found.state), encode(after))
 
-        outcomes = self._probed.call(method, arguments, log, is_real) if self._is_affordable(step) else None
+        outcomes = self._probed.call(method, arguments, log, is_real) if log.max_evaluations else None
+        self._recorded += len(log.evaluations)
         self.unrecorded |= dict.fromkeys(log.unrecorded)
         if not (outcomes and is_real(outcomes[-1].result)):
             # Go on from the real state, whose origins are unknown, so that the later steps can still be repeated.
             self._states[process] = after, set()
-            self.is_complete = False
-            is_found = False
-            if len(log.evaluations) >= log.max_evaluations:  # too long for probes, but its lines can still be listed
+            self.last_gap, is_found = step, False
+            if len(log.evaluations) >= limit and self._wants_lines():  # too long for probes, but not for a listing
                 log, is_found = record_lines(self._probed, method, arguments, step, process, is_real)
                 if is_found:
                     self.listed_calls.append(Call(log, method, before, None, after))
-            elif self._is_affordable(step) and not log.unrecorded:  # the repetition has failed, or has differed
+            elif log.max_evaluations and not log.unrecorded:  # it has failed, has differed, or was broken off
                 self.unrecorded[f"{method} in step {step}"] = None
             self.is_listed &= is_found
             return

@@ -1,4 +1,4 @@
-"""Puts the states of all processes side by side, to explain a property of `states` or `final_states`."""
+"""Puts the states of all processes side by side, to explain a property of `states`, `final_states` or `deliveries`."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from rich.cells import cell_len
 
 from ..trace.data import Trace
 from ..trace.explanation_data import ChainLine, Reason
+from ..trace.text import name_messages
 from ..trace.values import format_fields, shorten
 
 MAX_CELL_LENGTH = 400
@@ -32,6 +33,24 @@ class StateTable(NamedTuple):
 
 
 def build_state_table(trace: Trace, reason: Reason) -> StateTable | None:
+    """Return a row for each process; None unless the property is one of all states, or of all deliveries."""
+    table = _tabulate_states(trace, reason)
+    if "deliveries" not in reason.parameters:
+        return table and table._replace(title=f"{table.title}:")
+    processes = range(1, trace.bounds.processes + 1)
+    delivered = [copy for step in trace.steps[: reason.step] for copy in step.delivered]
+    column = ["deliveries"]
+    for process in processes:
+        names = name_messages(trace.names, (message for message, at in delivered if at == process))
+        column.append(shorten(", ".join(names), MAX_CELL_LENGTH) or "none")
+    if table is None:
+        rows = zip(["", *map(trace.names.process, processes)], column, strict=True)
+        return StateTable("The processes have delivered these messages, in this order:", tuple(rows), ())
+    wider = tuple((*row, cell) for row, cell in zip(table.rows, column, strict=True))
+    return StateTable(f"{table.title}, shown with the deliveries:", wider, table.writers)
+
+
+def _tabulate_states(trace: Trace, reason: Reason) -> StateTable | None:
     """Return the fields that a property has read or, if that is unknown, those that differ.
 
     Returns None unless it is a property of all states.
@@ -45,12 +64,12 @@ def build_state_table(trace: Trace, reason: Reason) -> StateTable | None:
     fields = {process: dict(format_fields(state)) for process, state in states.items() if state is not None}
     names = list(dict.fromkeys(name for own in fields.values() for name in own))
     read = {field for _, field in reads}
-    title, columns = "It read these fields:", [name for name in names if _find_outer_field(name) in read]
+    title, columns = "It read these fields", [name for name in names if _find_outer_field(name) in read]
     if not columns or reason.unrecorded or any(line.is_uncertain for line, _ in reads):
-        title = "These fields differ between the processes:"
+        title = "These fields differ between the processes"
         columns = [name for name in names if len({own.get(name) for own in fields.values()}) > 1]
     if not columns:
-        title, columns = "The processes that are up have the same state:", names
+        title, columns = "The processes that are up have the same state", names
     rows = [("", *columns)]
     for process in states:
         cells = [fields[process].get(name, "absent") if process in fields else "crashed" for name in columns]

@@ -44,7 +44,7 @@ class Twin(list[Run]):
     """The global states of a twin. In its texts, {first} is the overtaken message."""
 
     change = ""
-    """The words that follow "a run in which"."""
+    """The words that follow "if"."""
     undone = ""
     """The delivery whose effect on the state is missing here, if that is the change."""
 
@@ -133,7 +133,7 @@ class FaultyRun:
                     with suppress(ImpossibleStep):
                         run.take(ReceiveEvent(process, self.overtaken))
                 only = "only " if dests < send.dests else ""
-                yield self.repeat_rest(number, run, f"{{first}} goes {only}to {','.join(map(str, sorted(dests)))}")
+                yield self.repeat_rest(number, run, f"{{first}} had gone {only}to {','.join(map(str, sorted(dests)))}")
         states = [point for point in path if point.packet is None]
         if states:
             yield self.undo(states[0])
@@ -146,7 +146,7 @@ class FaultyRun:
         """Return the twin in which a step leaves the state of its process as it was."""
         run, old = self.runs[point.step].branch(), self.runs[point.step - 1].states[point.process]
         run.locals[point.process] = run.locals[point.process]._replace(state=old)
-        change = f"step {point.step} leaves the state of process {point.process} as it was"
+        change = f"process {point.process} had recorded nothing in step {point.step}"
         twin = self.repeat_rest(point.step, run, change)
         delivered = [id_of(message) for message, _ in self.steps[point.step - 1].deliveries]
         # A send is not undone by that: it still counts in the numbers of later messages.

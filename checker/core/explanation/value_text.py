@@ -6,6 +6,7 @@ from collections import defaultdict, deque
 from enum import Enum
 from functools import lru_cache
 from gc import get_referents
+from itertools import chain
 from operator import is_
 from types import AsyncGeneratorType, CoroutineType, FunctionType, GeneratorType, MethodType, ModuleType
 from typing import Any, Generic, NamedTuple
@@ -104,7 +105,8 @@ def _list_contents(value: Any) -> _Contents | None:
         sizes += map(len, mutable)
         level = get_referents(*level)
         # It leaves out the keys of a dict if they are strings.
-        parts += [key for part in mutable if isinstance(part, dict) for key in dict.keys(part)]
+        dicts = [part for part in mutable if isinstance(part, dict)]
+        parts += chain.from_iterable(map(dict.keys, dicts))
     return None
 
 

@@ -11,7 +11,9 @@ from ..causal_past import MessageId
 
 MAX_REASONS = 3
 """How many stuck messages are explained."""
-REASON_KINDS = ("refused", "passed over", "untested", "admitted", "property")
+REASON_KINDS = ("refused", "passed over", "untested", "admitted", "released", "property")
+TAKES = "takes it"
+"""The outcome of the last condition of a reason of the kind "released", if the message had waited."""
 NO_MESSAGE = (0, 0)
 """The message of a reason of the kind "property"."""
 LOSS_KINDS = ("unrecorded", "forgotten", "unprotected", "unsent", "ignored", "unforwarded", "reordered", "released")
@@ -97,6 +99,7 @@ class Reason(NamedTuple):
     `kind` says what these `conditions` are:
 
     - "admitted": the tests that the message passed before its wrong delivery.
+    - "released": those before its sender or a relay transmitted it, and then the line that took it from a buffer there.
     - "refused": those by which the model declines to receive its packet, which stays in transit.
     - "passed over": the test after which the message last stayed in the model's own buffer.
     - "untested": no test of the buffered message is known, so they are the last test of the step that brought it.
@@ -105,7 +108,8 @@ class Reason(NamedTuple):
     `since` has what the process delivered later. `chain` has the lines that led to the decision, and `changes` those
     that changed the state after the tests, both the latest first. `is_retested`: the first test has run again since.
     `unrecorded` names code of the model that ran without a record. If that hides the whole call, `method` is empty.
-    `drop` has the line that left the message out of the state, if that has happened.
+    `drop` has the line that left the message out of the state, if that has happened. `parameters` are those of a
+    property. Only traces up to 0.15 have `missed`.
     """
 
     kind: str
@@ -121,6 +125,7 @@ class Reason(NamedTuple):
     is_retested: bool = False
     unrecorded: tuple[str, ...] = ()
     drop: tuple[ChainLine, ...] = ()
+    parameters: tuple[str, ...] = ()
 
 
 class SourceLine(NamedTuple):

@@ -34,7 +34,7 @@ from .explanation_data import (
 from .fields import MAX_VALUES, JsonFields
 from .values import MAX_EXACT_INT
 
-MAX_CONDITIONS = 100
+MAX_CONDITIONS = MAX_PARAMETERS = 100
 MAX_FILES = 1000
 MAX_CALL_DEPTH = 10_000
 
@@ -58,6 +58,7 @@ def parse_reasons(top: JsonFields, n: int, steps: int) -> tuple[Reason, ...]:
             drop=_parse_chain(one, "drop", n, steps),
             is_retested="is_retested" in one.names() and one.boolean("is_retested"),
             unrecorded=tuple(one.strings("unrecorded", MAX_CHAIN_PARTS)) if "unrecorded" in one.names() else (),
+            parameters=tuple(one.strings("parameters", MAX_PARAMETERS)) if "parameters" in one.names() else (),
         )
         reasons.append(reason)
     return tuple(reasons)

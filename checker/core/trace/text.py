@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
+from itertools import groupby
 
 from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import counted
 from precede.models.catalog import CATALOG
 from ..bounds import ReplicaBounds, describe_send_atomicity
-from ..causal_past import format_message_id
+from ..causal_past import MessageId, format_message_id
 from ..departures import credit_title, qualify_title, readings_suffix
 from ..semantics.event_text import NO_NAMES, DisplayNames, describe
 from .data import Trace, TracePacket, TraceStep, Waiting
@@ -21,6 +22,8 @@ from .lifetimes import in_transit_at_end
 from .signals import name_packet
 from .values import Value, format_fields, format_record, format_value, is_message, is_struct, printable
 
+MIN_RANGE = 4
+"""Fewer consecutive messages are named one by one."""
 PAPER_NUMBERING = "Vectors and matrices are indexed from 1, as in the paper."
 _INDEXED_CHANGE = re.compile(r" +[\w.]+(\[\d+\])+: ")
 """Matches a printed change of one element, such as " SENT[1][2]: 0 -> 1", which needs `PAPER_NUMBERING` below it."""
@@ -126,6 +129,15 @@ def format_trace_bounds(trace: Trace) -> str:
 def pluralize(count: int, noun: str) -> str:
     """Format a count with its noun: "1 step", "2 steps"."""
     return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
+
+
+def name_messages(names: DisplayNames, messages: Iterable[MessageId]) -> list[str]:
+    """Name messages in their order. Many consecutive ones of one sender become a range, such as "1.2 to 1.9"."""
+    texts = []
+    for _, group in groupby(enumerate(messages), lambda pair: (pair[1][0], pair[1][1] - pair[0])):
+        run = [names.message(message) for _, message in group]
+        texts += [f"{run[0]} to {run[-1]}"] if len(run) >= MIN_RANGE else run
+    return texts
 
 
 def describe_packet(packet: TracePacket, names: DisplayNames = NO_NAMES) -> str:

@@ -10,6 +10,7 @@ from .values import (
     CLASS,
     Value,
     as_struct,
+    format_key,
     format_named,
     is_map,
     is_message,
@@ -77,7 +78,7 @@ def _diff_field(name: str, old: Value, new: Value, first_index: int) -> list[tup
     elif is_set(old) and is_set(new):
         return [(name, _format_changes(_without(old["set"], new["set"]), _without(new["set"], old["set"])))]
     elif is_map(old) and is_map(new):
-        before, after = ({f"[{format_named(key)}]": part for key, part in value["map"]} for value in (old, new))
+        before, after = ({f"[{format_key(key)}]": part for key, part in value["map"]} for value in (old, new))
         # Two keys that are printed alike would hide one entry.
         are_keys_distinct = len(before) == len(old["map"]) and len(after) == len(new["map"])
         if are_keys_distinct and (found := _diff_parts(before, after, first_index, name)):

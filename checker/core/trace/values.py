@@ -178,6 +178,11 @@ def format_named(value: Value) -> str:
     return _format_tagged(value, format_named) or format_value(value)
 
 
+def format_key(key: Value) -> str:
+    """Format the key in `state[key]`. A string that would pass for an integer is quoted."""
+    return repr(key) if isinstance(key, str) and key.removeprefix("-").isdecimal() else format_named(key)
+
+
 def format_fields(value: Value, keep: Callable[[Value], bool] = lambda _: True) -> list[tuple[str, str]]:
     """Return (name, formatted value) for each field of a state; those of a nested state are named as in "ks.LOG".
 

@@ -164,9 +164,10 @@ TRACE = Format(
             "for a user's model, the tests that hold back the first stuck messages, or let a wrong delivery through",
         ),
         "reasons[].kind": (
-            Literal["refused", "passed over", "untested", "admitted", "property"],
+            Literal["refused", "passed over", "untested", "admitted", "released", "property"],
             "the message (or a control message to its process) is refused in the last state, was passed over in a "
             "buffer, or was admitted for delivery; "
+            "released: the process has transmitted it, before its wrong delivery; "
             "untested: no test of it was found, and the conditions are the last test of the step that brought it; "
             "property: the conditions make the user's property false that `method` names",
         ),
@@ -180,11 +181,12 @@ TRACE = Format(
         **_chain_fields("reasons[].chain", "the lines that gave the tests and the header their values"),
         **_chain_fields("reasons[].changes", "lines that changed the state of the process after the tests"),
         **_chain_fields("reasons[].drop", "the line that left the message out of the state", NotRequired[list]),
-        "reasons[].is_retested": (Added[bool], "whether the first test has run again since"),
+        "reasons[].is_retested": (Added[bool], "whether the first test has, or may have, run again since"),
         "reasons[].unrecorded": (NotRequired[list[str]], "code of the model that ran in the run, but is not recorded"),
+        "reasons[].parameters": (NotRequired[list[str]], "for a property, the names of its parameters"),
         "reasons[].missed": (
             NotRequired[dict],
-            "present if the buffered message is known to be deliverable in the final state",
+            "up to 0.15: present if the buffered message is known to be deliverable in the final state",
         ),
         "reasons[].missed.step": (int, "the step since which it could"),
         "reasons[].missed.method": (str, "the method that was called in that step"),

@@ -17,7 +17,7 @@ from precede.checker.core.explanation.value_text import show_value
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.semantics import Run
 from precede.checker.core.trace.file import trace_to_json
-from precede.checker.core.trace.values import format_fields, format_value
+from precede.checker.core.trace.values import format_fields
 
 ID = r"(\d+\.\d+)"
 SOURCE = r"\w+\.py:(\d+)(?:: `(.*)`| \(see above\))"
@@ -220,6 +220,12 @@ class ClaimReader:
         self.tested, self.process = int(step), process
         return (int(step), message) in self.run.delivered(process)
 
+    @reads(r"Why process (\d+) transmits (\S+): in step (\d+), \w+ released it here:")
+    def read_release(self, process, message, step):
+        self.tested, self.process = int(step), process
+        found = self.run.steps[self.tested]
+        return found["process"] == int(process) and any(one["message"] == message for one in found["packets"])
+
     @reads(r"Why (\S+) (?:waits|is undelivered) at (\d+): (?:in step (\d+)|in the final state|the model)(.*)")
     def read_wait(self, message, process, step, rest):
         self.tested, self.process, self.message, self.first_test = int(step) if step else "end", process, message, None
@@ -230,8 +236,9 @@ class ClaimReader:
         is_missing = all(one != message for _, one in self.run.delivered(process))
         return is_missing and is_own_step and ("refuses it" in rest) == is_refused
 
-    @reads(r" +(?:\w+\.py:(\d+): )?`(.*?)` (?:is|fails).*")
+    @reads(r" +(?:\w+\.py:(\d+): )?`(.*?)` (?:is|was|fail|takes it).*")
     def read_test(self, line, text):
+        """Only the line is checked here. `test_quoted_operands` checks the outcomes and the operands."""
         self.line = line or self.line
         self.first_test = self.first_test or int(self.line)
         return text == "None" or self.run.has_run(self.tested, self.line, text)
@@ -351,11 +358,9 @@ class ClaimReader:
         before, after = (self.run.state(step["process"], n) for n in (number - 1, number))
         facts = [int(re.search(r"process (\d+)", sentence)[1]) == step["process"]]
         facts += [before == after] if "does not change" in sentence else []
-        facts += (
-            [any(format_value(one["control"]) in ("-", "()", "[]") for one in step["packets"])]
-            if "is empty" in sentence
-            else []
-        )
+        if undelivered := re.search(rf"while {ID} is still undelivered at process (\d+)", sentence):
+            earlier = [message for n, message in self.run.delivered(undelivered[2]) if n <= number]
+            facts += [step["packets"], undelivered[1] not in earlier]
         facts += [any(one["message"] is None for one in step["packets"])] if "the signal" in sentence else []
         facts += [step["packets"]] if "The header" in sentence else []
         if ignored := re.search(rf"ignores the (send|delivery) of {ID} in step (\d+)", sentence):

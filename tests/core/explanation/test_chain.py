@@ -46,8 +46,7 @@ def test_an_assignment_that_changes_nothing_is_in_the_chain():
         "Those lines read these parts of its state:",
         "  barrier = {}, last written in step 1, without a change:",
         '    barrier_bug.py:13: `s["barrier"] = set()`',
-        "The header that process 1 transmits in step 2 is the same in a run in which "
-        "step 1 leaves the state of process 1 as it was.",
+        "The header that process 1 transmits in step 2 would be the same if process 1 had recorded nothing in step 1.",
     ]
 
 
@@ -102,12 +101,12 @@ def test_a_value_of_a_later_iteration_is_not_quoted():
 
 def test_a_header_that_differs_in_an_experiment_gets_no_sentence():
     trace = default_trace("no_merge")
-    assert trace.lost_dependency is None and not any("in a run in which" in line for line in report_lines(trace))
+    assert trace.lost_dependency is None and not any("would be the same" in line for line in report_lines(trace))
 
 
 def test_fewer_destinations_are_named_as_such():
     last = report_lines(check("rst", reading="RST-1b", sends=2).trace)[-2]
-    assert last.startswith("After step 2, process 2 has the same state as in a run in which 1.1 goes only to 2.")
+    assert last.startswith("After step 2, the state of process 2 would be the same if 1.1 had gone only to 2.")
 
 
 def test_an_array_is_shown_on_one_line_and_its_module_not_at_all():

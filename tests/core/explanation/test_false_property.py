@@ -104,7 +104,7 @@ def test_the_terminal_and_the_page_name_the_line_that_made_a_message_stable(tmp_
     assert "tcb_b.py:62: `before.phase = Phase.STABLE`" in result and "it saw" not in result
     assert [line["line"] for line in json.loads(trace.read_text())["reasons"][0]["chain"]] == [62, 35]
     assert cli.run(["trace", "html", str(trace), "-o", str(page)]) == 0
-    assert 'stable_everywhere is false after ",null],["step","step 2",2]' in page.read_text()
+    assert 'stable_everywhere is false ",null],["text","after ",null],["step","step 2",2]' in page.read_text()
 
 
 def test_a_property_of_a_built_in_model_is_explained_too():

@@ -50,16 +50,16 @@ def forgetful_merge():
         ("Overwrites", 2, 3, ("forgotten", 3, 2), "clock: [0,1] -> [1,0]", 39),
         ("StampsOwnEntry", 3, 2, ("unsent", 3, 1), "packet to 3: [0,0,0]", 45),
         ("RelayClearsStamp", 3, 2, ("unsent", 3, 2), "packet to 3: [0,0,0]", 61),
-        ("FreeAfterReceipt", 2, 3, ("forgotten", 3, 2), "busy: True -> False", None),
-        ("Sequencer", 3, 2, ("reordered", 5, 1), "packet to 3: -", 106),
+        ("FreeAfterReceipt", 2, 3, ("forgotten", 3, 2), "busy: True -> False", 74),
+        ("Sequencer", 3, 2, ("reordered", 5, 1), "packet to 3: -", 105),
     ],
 )
 def test_the_step_is_found_with_buffers_relays_and_signals(model, processes, sends, where, value, line):
     trace = check(f"{MODELS}:{model}", processes=processes, sends=sends, property="CausalOrder", engine="states").trace
     loss = trace.lost_dependency
     assert (loss[:3], loss.values[0]) == (where, value)
-    quoted = [source.line for source in (*loss.lines, *trace.reasons[0].conditions)]
-    assert line in quoted if line else quoted == []  # no test reads `busy` at the receiver, and there is no header
+    quoted = [source.line for source in (*loss.lines, *trace.reasons[-1].conditions)]
+    assert line in quoted
     assert all(one.text in MODELS.read_text().splitlines()[one.line - 1].strip() for one in loss.lines)
 
 

@@ -15,9 +15,7 @@ from precede.checker.core.explanation.evaluations import Log
 from precede.checker.core.explanation.probed_calls import ProbedModel
 from precede.checker.core.explanation.reason_text import explain_messages, explanation_lines
 from precede.checker.core.loading import load_model
-from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.result import Counterexample
-from precede.checker.core.trace import record_trace, write_trace
+from precede.checker.core.trace import write_trace
 from precede.checker.core.trace.text import PAPER_NUMBERING
 from precede.checker.papers.counterexample_files import FOLDER
 from precede.checker.support.errors import EnvironmentProblem
@@ -84,23 +82,6 @@ def test_an_assignment_of_the_old_value_is_no_change():
     assert re.fullmatch(r"changed clock\[\d\] from 0 to 1", change.value)
 
 
-@pytest.mark.parametrize(
-    ("model", "place"),
-    [
-        ("missed_deliveries.py:NeverDrained", (23, "is returned without a test of the message")),
-        ("missed_deliveries.py:DiscardsCopies", (40, "is returned without a test of the message")),
-        ("missed_deliveries.py:WrongDrain", None),
-        ("late_max.py:LateMax", (21, "is not repeated")),
-    ],
-)
-def test_a_missing_test_of_a_deliverable_message_is_told_from_a_wrong_one(model, place, tmp_path):
-    trace = check(f"{CASES}/{model}", processes=2, sends=2, property="Delivery", engine="states").trace
-    write_trace(trace, tmp_path / "run.json")
-    missed = read_trace(tmp_path / "run.json").reasons[0].missed
-    assert (missed and (missed.places[0].line, missed.places[0].outcome)) == place
-    assert not missed or (missed.step, missed.method, missed.tests[0].depth) == (4, "receive", 0)
-
-
 def test_a_list_of_a_users_model_is_indexed_from_0():
     result = format_trace(checked("aliased.py:M").trace, differences=True)
     assert "send 2.1" in result and "V[1]: 0 -> 1" in result and "V[2]:" not in result and PAPER_NUMBERING not in result
@@ -115,13 +96,13 @@ def test_a_built_in_model_keeps_the_numbering_of_its_paper_and_says_so():
     ("style", "property", "kind", "test", "outcome", "values"),
     [
         ("EarlyReturns", "Delivery", "refused", "stamp[k] != clock[k] + 1", "is true", "stamp[2] = 2, clock[2] = 0"),
-        ("Flag", "Delivery", "refused", "packet.control[k] > seen + (k == packet.sender - 1)", "is true",
+        ("Flag", "Delivery", "refused", "packet.control[k] > seen + (k == packet.sender - 1)", "was true",
          "packet.control[2] = 2, seen = state.clock[2] = 0, k == packet.sender - 1 = True"),
-        ("Missing", "Delivery", "refused", "needed[k] > state.clock[k]", "is true",
+        ("Missing", "Delivery", "refused", "needed[k] > state.clock[k]", "was true",
          "needed[2] = 1, state.clock[2] = 0"),
         ("OtherFile", "Delivery", "refused", "mine <= theirs", "is false",
          "mine = self.ticks[2] = 1, theirs = other.ticks[2] = 0"),
-        ("Raising", "Delivery", "refused", "gap > 1", "is true", "gap = 2, sum(stamp) = 2, sum(clock) = 0"),
+        ("Raising", "Delivery", "refused", "gap > 1", "was true", "gap = 2 (from sum(stamp) = 2, sum(clock) = 0)"),
         ("Token", "Delivery", "refused", "number == state.clock[0] + 1", "is false", "number = 0, state.clock[0] = 0"),
         ("OnePass", "Delivery", "passed over", "entry.stamp[k] <= clock[k]", "is false",
          "entry.stamp[2] = 1, clock[2] = 0"),
@@ -135,9 +116,9 @@ def test_a_built_in_model_keeps_the_numbering_of_its_paper_and_says_so():
          "packet.control = (1,0,0), state.clock = [0,0,0]"),
         ("Filtering", "CausalOrder", "admitted", "entry.stamp[entry.sender] == state.clock[entry.sender] + 1",
          "is true", "entry.stamp[0] = 1, state.clock[0] = 0"),
-        ("Conjunction", "CausalOrder", "admitted", "packet.control[k] <= state.clock[k]", "is true",
+        ("Conjunction", "CausalOrder", "admitted", "packet.control[k] <= state.clock[k]", "was true",
          "packet.control[2] = 0, state.clock[2] = 0"),
-        ("Raising", "CausalOrder", "admitted", "gap > 1", "is false", "gap = 1, sum(stamp) = 1, sum(clock) = 0"),
+        ("Raising", "CausalOrder", "admitted", "gap > 1", "is false", "gap = 1 (from sum(stamp) = 1, sum(clock) = 0)"),
     ],
 )  # fmt: skip
 def test_the_deciding_comparison_is_found_in_any_style(style, property, kind, test, outcome, values):
@@ -257,12 +238,3 @@ def test_every_stored_counterexample_fits_80_columns_and_quotes_lines_of_its_mod
     assert len(chain) > 500
     for one in chain:
         assert re.match(r"\W*(\w*)", one.text)[1] in (models / one.file).read_text().splitlines()[one.line - 1], one
-
-
-def test_a_missed_delivery_is_written_as_version_0_9_wrote_it():
-    folder = Path(__file__).parents[2] / "released" / "0.9-adc1aefa"
-    old = read_trace(folder / "buffered-trace.json")
-    calls = ModelCalls(load_model(str(folder.parent / "inputs" / "buffered.py")), old.bounds)
-    witness = Counterexample(old.schedule, old.violation.explanation, old.violation.process, old.violation.message)
-    new = record_trace(calls, old.bounds, old.schedule, property="Delivery", witness=witness)
-    assert new.reasons[0].missed == old.reasons[0].missed is not None

@@ -1,0 +1,61 @@
+"""Finds out how a call of a model came to transmit a message: the tests on the way, and the line that took it.
+
+An algorithm may keep the order at the sender, by holding messages back there. Its receiver then has nothing to test.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from precede.models import Packet
+from ..causal_past import MessageId, id_of
+from ..result import ReceiveEvent
+from .buffer_entries import find_entry, list_items
+from .causes import called_name, is_constant, without_not
+from .deciding_tests import find_controlling_tests, find_selecting_tests
+from .evaluations import Evaluation, Log
+from .run_log import Call, RunLog
+
+
+def list_transmissions(run: RunLog, message: MessageId, process: int) -> Iterator[Call]:
+    """Yield the recorded calls whose packets first brought a message to a process: from a relay back to the sender."""
+    receipts = [step.taken for step in run.steps if step.taken and isinstance(step.event, ReceiveEvent)]
+    while transit := next((one for one in receipts if one.copy == (message, process)), None):
+        yield from (call for call in run.calls if transit.number in dict(call.packets))
+        process = transit.packet.sender
+        if process == message[0]:
+            return
+
+
+def find_release(log: Log, message: MessageId) -> tuple[list[Evaluation], Evaluation | None]:
+    """Return the tests that a call passed before it transmitted a message, and the expression that took the message.
+
+    The latter is None if the call has handled no packet of it.
+    """
+    handled = [one for one in log.evaluations if isinstance(one.value, Packet) and id_of(one.value.message) == message]
+    built = [one for one in handled if called_name(one) == type(one.value).__name__]
+    # An earlier call may have built the packets of a multicast, and stored them together.
+    filled = (one for one in log.evaluations if one.truth and not one.callee)
+    batches = (one for one in filled if set(map(find_entry, list_items(one.value))) == {message})
+    packet = next(reversed(built or handled), None) or next(batches, None)
+    if packet is None:
+        return [], None
+    source = _find_source(packet, message)
+    tests = [*find_controlling_tests(log, source), *find_controlling_tests(log, packet)]
+    tests += find_selecting_tests(log, message, packet)
+    # A loop repeats a test. Only its last pass has let the message go.
+    latest = {test.site: test for test in sorted(tests, key=lambda test: test.time)}
+    informative = (test for test in latest.values() if not is_constant(without_not(test)))
+    return sorted(informative, key=lambda test: test.time), source
+
+
+def _find_source(value: Evaluation, message: MessageId) -> Evaluation:
+    """Follow a message back through variables, results and operands, to where it came out of a collection."""
+    while True:
+        if value.variable and value.variable.origin.entry != message:  # as in `*rest, last = outbox`
+            return value.variable.origin
+        earlier = [value.variable and value.variable.origin, value.callee and value.callee.result, *value.operands]
+        carriers = (one for one in earlier if one and one.entry == message and one.value is not one.probe.log.state)
+        if (carrier := next(carriers, None)) is None:
+            return value
+        value = carrier
