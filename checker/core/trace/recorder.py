@@ -82,6 +82,8 @@ def record_trace(
     if property is not None and witness is not None:
         explanation = names.reworded(witness.explanation)
         violation = Violation(property, explanation, witness.process, witness.message, witness.before, witness.loop)
+        if 0 < len(witness.schedule) < len(schedule):  # the run goes on after its violation
+            violation = replace(violation, step=len(witness.schedule))
         if failing_step is not None:
             violation = replace(violation, failing_step=failing_step._replace(label=names.reworded(failing_step.label)))
     elif property is not None:

@@ -7,7 +7,7 @@ zero-based index of an enabled step.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from precede.checker.core.bounds import Bounds
@@ -73,8 +73,6 @@ def replay_path(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, pa
     property, witness = first or (None, None)
     events, source = tuple(schedule), "precede step"
     trace = record_trace(calls, bounds, events, property=property, witness=witness, scenario=scenario, source=source)
-    if trace.violation and witness and len(witness.schedule) < len(events):  # the user went on after the violation
-        trace = replace(trace, violation=replace(trace.violation, step=len(witness.schedule)))
     return ReplayedPath(trace, tuple(tuple(map(trace.names.reworded, labels)) for labels in choices))
 
 

@@ -8,7 +8,9 @@ Other fields refer to entries by index. Steps and packets are numbered from 1, a
     initial                each process's initial state
     atStart, steps         a `StateFields` for the initial state, and a `StepFields` for each step
     properties             the name and meaning of each property, in the order of "truths"
-    violation, loop        what is violated, why (see `reason`), and where to mark it; the steps before a cycle
+    violation, loop        what is violated, and where to mark it; the steps before a cycle
+    diagnosis              the terminal's explanation of the violation or the example (see `reason`), or null
+    folds                  [first step, last step, text] for each stretch of like steps
     packetItems            the facts in each packet, by its number; the fields call a fact an item
     removals               the entries that each step removes, by its number (see `removals`)
     notation               "ks" or "jang" if entries are known to name messages, or null
@@ -27,7 +29,8 @@ from typing import Any, NamedTuple, TypedDict
 
 from precede.checker.core.causal_past import format_message_id
 from precede.checker.core.departures import is_literal
-from precede.checker.core.explanation.reason_text import add_listing, explain_messages, explanation_lines
+from precede.checker.core.explanation.like_steps import fold_steps
+from precede.checker.core.explanation.reason_text import add_listing, explain_messages
 from precede.checker.core.properties import default_properties
 from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY, find_culprit
 from precede.checker.core.property_records.record import Culprit
@@ -44,7 +47,6 @@ from precede.checker.render.style import violation_position
 from .descriptions import apply_names, describe_property, find_notation, non_default_readings
 from .entries import Pool, add_recorded_pending, encode_violation
 from .html_builder import embed_json
-from .marked_values import encode_reads, encode_wrong_parts
 from .model_source import build_model_pane, is_costly_to_list, list_calls
 from .neighbourhood import build_neighbourhood
 from .reason import encode_reason
@@ -137,21 +139,14 @@ def build_document(
 def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> Document:
     """Return the fields that do not depend on replaying the trace."""
     violation = None
-    explanations = explain_messages(trace) if trace.violation else []
+    explanations = explain_messages(trace) if trace.violation or trace.reasons else []
     pane = build_model_pane(trace, trace.listing, explanations) if with_source and trace.listing else None
     if trace.violation is not None:
-        marks = pane["marks"] if pane else []
-        why, whole = (encode_reason(trace, explanations, marks, verbose) for verbose in (False, True))
         ring = _violation_marker(trace)  # the event around which the viewer draws a ring
         violation = encode_violation(trace.property_label, trace.violation) | {
             "ring": ring and list(ring),
             "step": ring.step if ring else trace.violated_after,
             "reasons": [],  # for Minimality; they need a replay
-            "why": why,
-            "whole": [] if whole == why else whole,
-            "explained": [[format_message_id(one.message), one.process] for one in explanations],
-            "read": encode_reads(trace, explanations),
-            "wrong": encode_wrong_parts(trace),
             "drops": {f"{format_message_id(message)} {at}": step for (message, at), step in find_drops(trace).items()},
             "failure": _encode_failure(trace),
         }
@@ -179,6 +174,8 @@ def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> 
         "isCausal": _seems_causal(trace),
         "loop": trace.loop,
         "violation": violation,
+        "diagnosis": encode_reason(trace, explanations, pane["marks"] if pane else []),
+        "folds": fold_steps(trace, explanations) if trace.violation or trace.example else [],
         "hasStates": any(state is not None for state in states),
         "initial": [pool.intern(state) for state in trace.initial],
         "values": pool.values,
@@ -187,10 +184,8 @@ def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> 
 
 
 def _encode_example(trace: Trace, example: Example) -> dict[str, Any]:
-    """Return the question that the run answers, the sentence on its end, and the lines that say why it is true."""
-    why = explanation_lines(trace, explain_messages(trace) if trace.reasons else [])
-    sentence = drop_long_arguments(trace, example.explanation)
-    return {"question": example.question, "explanation": sentence, "why": "\n".join(why).strip()}
+    """Return the question that the run answers, and the sentence on its end."""
+    return {"question": example.question, "explanation": drop_long_arguments(trace, example.explanation)}
 
 
 def _seems_causal(trace: Trace) -> bool:
@@ -231,7 +226,9 @@ def _encode_failure(trace: Trace) -> dict[str, Any] | None:
     step = trace.failing_step
     sender = step.event.sender if step and isinstance(step.event, ReceiveEvent) else None
     where = {"message": message and format_message_id(message), "process": process, "sender": sender}
-    return where | {"text": describe_violation_mark(trace), "isNext": step is not None, "label": step and step.label}
+    is_receipt = step is not None and (isinstance(step.event, ReceiveEvent) or step.message is not None)
+    kind = {"isNext": step is not None, "isReceipt": is_receipt}
+    return where | kind | {"text": describe_violation_mark(trace), "label": step and step.label}
 
 
 def _recorded_fields(trace: Trace, pool: Pool) -> Document:

@@ -13,9 +13,12 @@ import shutil
 import subprocess
 from collections import defaultdict
 from itertools import pairwise
+from xml.etree import ElementTree
 
 import pytest
 
+from precede.checker.cli import run
+from precede.checker.core.trace import write_trace
 from precede.checker.core.trace.lifetimes import packet_lifetimes
 from precede.checker.output.interchange import export
 from precede.checker.output.interchange.dot import to_dot
@@ -108,6 +111,11 @@ def test_graphviz_renders_a_trace_with_hostile_strings(tmp_path):
     assert drawn.returncode == 0 and not drawn.stderr and "<script" not in drawn.stdout
 
 
-def test_the_svg_is_that_of_trace_draw():
-    (text,) = export(refutation_trace("KS-6c"), "svg").values()
-    assert text.startswith("<svg")
+def test_the_svg_is_that_of_trace_draw(tmp_path):
+    trace, file, drawing = refutation_trace("KS-6c"), tmp_path / "run.json", tmp_path / "run.svg"
+    write_trace(trace, file)
+    assert run(["trace", "draw", str(file), "-o", str(drawing)]) == 0
+    (text,) = export(trace, "svg").values()
+    assert text == drawing.read_text("utf-8")
+    words = " ".join(ElementTree.fromstring(text).itertext()).split()
+    assert {trace.names.message(step.id) for step in trace.steps} <= set(words)

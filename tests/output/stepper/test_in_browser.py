@@ -17,7 +17,7 @@ from precede.checker.output.stepper import Stepper
 from precede.checker.output.stepper.server import StepServer
 from precede.checker.output.viewer import render_page
 from tests.common.fixtures.schedules import calls_of
-from tests.common.support.browser import console_messages, current_step, find, fragment, requested_urls, text
+from tests.common.support.browser import console_messages, current_step, find, fragment, press, requested_urls, text
 
 BOUNDS = Bounds(3, 3)
 
@@ -132,3 +132,18 @@ def test_a_choice_says_what_it_depends_on_and_has_the_scenarios_names(browser, t
     browser.get(f"{(tmp_path / 'step.html').as_uri()}#step=1")
     choices = [button.text for button in find(browser, ".choices button")]
     assert choices == ["receive hello at 2", "send bye to 2", "send bye to 2 (depends on hello)"]
+
+
+def test_a_click_after_the_end_of_the_server_says_so_and_keeps_the_run(browser):
+    from selenium.webdriver.support.ui import WebDriverWait
+
+    with StepServer(Stepper(calls_of("rst", BOUNDS), BOUNDS)) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        browser.get(server.address)
+        take_steps(browser, "send 1.1 to 2")
+        server.shutdown()
+    find(browser, ".choices button")[0].click()
+    (alert,) = WebDriverWait(browser, 30).until(lambda page: find(page, "[role=alert]"))
+    assert alert.text.startswith("precede step is no longer running") and current_step(browser) == 1
+    press(browser, "\ue012")  # the left arrow
+    assert current_step(browser) == 0 and all("ERR_" in message for message in console_messages(browser))

@@ -111,7 +111,7 @@ def test_from_disk_an_exercise_is_a_file_beside_its_lesson_with_the_command_that
 ):
     browser.get(f"{course}/index.html")
     browser.get(find(browser, "ol a")[3].get_attribute("href"))
-    assert texts(browser, ".lesson-card [download]") == ["vector.py", "holdback.py"]
+    assert texts(browser, ".lesson-card [download]") == ["vector.py", "holdback.py", "network.py"]
     monkeypatch.chdir(url2pathname(urlparse(course).path))
     _, *arguments, last = texts(browser, ".lesson-card p:has([download]) + ul li:first-child")[1].split()
     assert last == "--open" and run(arguments) == 11
@@ -126,3 +126,12 @@ def test_no_lesson_says_that_an_empty_initial_entry_leaves_the_log(browser, cour
         click(browser, "[aria-label^='next step']")
         said += texts(browser, ".removals li")
     assert said and not any("nothing of" in sentence for sentence in said)
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(
+    ("number", "early", "step"), [(1, "cancel is delivered at Bob", 3), (3, "answer is delivered at Carol", 4)]
+)
+def test_a_lesson_explains_its_violation_and_not_its_last_step(browser, course, number, early, step):
+    browser.get(f"{course}/lesson-{number}.html#step=end&answer=0")
+    assert current_step(browser) == step + 1 and text(browser, ".why").startswith(f"Why {early}: in step {step},")

@@ -141,12 +141,11 @@ def test_the_key_explains_a_mark_that_only_a_header_has(opened):
     assert not find(browser, ".state .differs") and "differs under the default reading" in text(browser, ".signs")
 
 
-def test_a_dict_is_a_grid_and_the_lost_cell_is_marked(opened, sa):
+def test_a_dict_is_a_grid_and_only_the_reason_names_the_lost_cell(opened, sa):
     browser = opened(sa)
     assert len(find(browser, ".state .matrix tbody td")) == 27
     assert "M[(1,3)]: 1 -> 0" in text(browser, ".why") and "M[x, y] = M_m[x, y]" in text(browser, ".why")
-    assert list_out_of_sight(browser, ".sent-card .matrix", ".state .offends", ".deciding") == []
-    assert "raised the marked part, and step 3 took that back." in text(browser, ".states-card")
+    assert list_out_of_sight(browser, ".sent-card .matrix", ".deciding") == [] and not find(browser, ".offends")
 
 
 def test_a_users_property_shows_the_line_that_wrote_what_it_read(opened):
@@ -176,7 +175,7 @@ def test_a_buffer_shows_a_message_with_its_header(opened):
     model = str(CASES / "e4_wrong_two_sorted.py")
     trace = check(model, search="directed", sends=12, runs=100).trace
     browser = opened(build_document(trace, model=model, ahead=0))
-    assert texts(browser, ".stored-packet .offends") == [trace.names.message(trace.violation.message)]
+    assert texts(browser, ".stored-packet > :first-child") == [trace.names.message(trace.violation.message)]
     assert list_out_of_sight(browser, ".stored-packet .vector", ".deciding:first-of-type") == []
     assert set(texts(browser, ".removals .operands")) == {"state.buffer.remove(waiting)"}
     assert "more" not in text(browser, ".narration .lead")
@@ -231,8 +230,8 @@ def test_only_the_signal_that_a_failing_step_receives_is_drawn_to_that_step(brow
         const packets = [1, 2].map((sender) => ({ message: null, sender, to: 3, ...inTransit }));
         parts.placeInSlots(packets, { isNext: true, message: null, process: 3, ...arguments[0] });
         return packets.map(({ slot }) => slot);"""
-    assert browser.execute_script(script, {"label": "receive signal from 2 at 3", "sender": 2}) == [1, 0]
-    assert browser.execute_script(script, {"label": "process 3: internal step", "sender": None}) == [1, 2]
+    assert browser.execute_script(script, {"isReceipt": True, "sender": 2}) == [1, 0]
+    assert browser.execute_script(script, {"isReceipt": False, "sender": None}) == [1, 2]
 
 
 def test_the_usual_keys_scroll_and_one_tab_leads_to_the_choices(opened, ks):

@@ -162,9 +162,8 @@ def test_messages_objects_and_signals_are_shown_by_their_contents(opened, two_ph
 def test_a_message_that_waits_for_its_commit_gets_no_reason_of_causal_order(opened, two_phase, model):
     browser = opened(build_document(two_phase, model=model, ahead=0), fragment="#step=13")
     assert texts(browser, ".reason") == [
-        "1.1 is undelivered at process 2. It is stored there in queue. "
-        "Not received yet: commit(1.1, (2,1)) from process 1 to process 2.",
-        "2.1 is undelivered at process 2. It is stored there in queue.",
+        "1.1 is undelivered at process 2. Not received yet: commit(1.1, (2,1)) from process 1 to process 2.",
+        "2.1 is undelivered at process 2.",
     ]
 
 

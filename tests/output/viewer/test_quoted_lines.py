@@ -33,7 +33,7 @@ def build_page(tmp_path, edit=lambda document: document):
     trace = check(tmp_path / "twice.py", processes=2, sends=2).trace
     page = build_document(parse_trace(edit(json.loads(json.dumps(trace_to_json(trace))))), ahead=0)
     return page["pane"], [
-        piece for row in page["violation"]["whole"] or page["violation"]["why"] for piece in row["pieces"]
+        piece for row in page["diagnosis"]["whole"] or page["diagnosis"]["why"] for piece in row["pieces"]
     ]
 
 

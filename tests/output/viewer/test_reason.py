@@ -11,17 +11,21 @@ from tests.common.fixtures.planted_posts import CASES, MUTATIONS, find_counterex
 from tests.common.support.accessibility import find_barriers
 from tests.common.support.browser import (
     click_button,
+    current_step,
     emulate_screen,
     find,
     list_out_of_sight,
     overflows,
     phone_screen,
+    press,
     text,
     texts,
 )
 from tests.common.support.violating_mutants import MODELS, find_violating_mutants
 
 pytestmark = pytest.mark.external
+SLIPS = CASES / "slips.py"
+LEFT = "\ue012"  # WebDriver's code
 
 
 @pytest.fixture(autouse=True)
@@ -53,8 +57,7 @@ def test_the_first_screen_has_the_terminals_reason(opened, tmp_path, name):
     assert_reason_is_the_terminals(browser, trace)
     assert list_out_of_sight(browser, ".scroll", ".why", ".acted .matrix") == []
     assert texts(browser, ".state dt") == ["owed", "got", "tray"] * 3
-    wrong = [part.get_attribute("data-part") for part in find(browser, ".state td.offends .part")]
-    assert wrong == (["owed[1][3]"] if name == "overwrite" else [])
+    assert not find(browser, ".offends")
 
 
 @pytest.mark.sample(4)
@@ -71,15 +74,6 @@ def test_a_right_counter_is_not_blamed_and_only_the_value_that_was_read_is_marke
     assert texts(browser, ".state .tested-part") == ["0"]
     click_button(browser, "step 6")
     assert texts(browser, ".state .tested-part") == ["0", "0"] and find(browser, ".why")
-
-
-def test_a_counter_that_rightly_goes_down_is_not_blamed(tmp_path):
-    source = (CASES / "epoch.py").read_text().replace("return {k: 0 for k", "return {0: 2} | {k: 0 for k")
-    source = source.replace("len(state) == 5 and min(state.values()) >= 3", "not state[0]")
-    source = source.replace("else dict(state)", "else {k: n for k, n in state.items() if k}\n        state[0] -= 1")
-    (tmp_path / "countdown.py").write_text(source)
-    trace = check(tmp_path / "countdown.py", processes=2, sends=3, property="CausalOrder").trace
-    assert trace.lost_dependency.kind == "forgotten" and page_of(trace)["violation"]["wrong"] is None
 
 
 def test_the_bar_of_a_dropped_message_ends(opened, tmp_path):
@@ -119,3 +113,39 @@ def test_a_property_of_the_end_has_a_table_in_which_markup_stays_text(opened):
     assert texts(browser, ".why th") == ["title", "process 1", "process 2", "process 3"]
     assert set(texts(browser, ".why th + td")) == {"<b>by 2</b>", "<b>by 3</b>"}
     assert not find(browser, ".why b") and find_barriers(browser) == []
+
+
+def test_a_stuck_message_is_marked_in_no_field(opened):
+    browser = opened(page_of(check(f"{SLIPS}:Head", processes=2, sends=2).trace))
+    assert len(find(browser, ".acted .entries li")) == 3 and not find(browser, ".offends")  # two seen, one pending
+    assert "stored there" not in text(browser, "main")
+
+
+def test_a_caption_names_a_message_that_its_step_releases(opened):
+    browser = opened(page_of(check(f"{SLIPS}:Acks", processes=2, sends=3).trace), fragment="#step=5")
+    sender, receiver = (text(browser, one)[len("process ")] for one in (".acted h3", ".state:not(.acted) h3"))
+    assert text(browser, ".narration .lead") == (
+        f"Process {sender} receives ack from process {receiver}, and transmits {sender}.3 to process {receiver}."
+    )
+
+
+def test_an_example_has_its_reason_where_a_counterexample_has(opened):
+    trace = check(f"{SLIPS}:Acks", processes=2, sends=1, possible=f"{SLIPS}:is_signal", strict=False).trace
+    browser = opened(build_document(trace, model=f"{SLIPS}:Acks", ahead=50))
+    assert "is_signal is true after step 2" in text(browser, ".why") and list_out_of_sight(browser, ".why") == []
+    assert texts(browser, ".why code")[0] == "isinstance(packet, Signal)" and find_barriers(browser) == []
+    click_button(browser, "Process")  # a step beyond the example
+    assert not find(browser, ".why")
+
+
+def test_a_link_keeps_the_reason_beside_the_source_and_back_returns(opened, tmp_path):
+    browser = opened(page_of(find_counterexample("overwrite", tmp_path)))
+    last = current_step(browser)
+    find(browser, ".why .to-line")[-1].click()
+    assert list_out_of_sight(browser, ".reason-card", ".line[aria-current]", ".scroll") == []
+    assert browser.execute_script("return scrollY") < 100 and find_barriers(browser) == []
+    linked = current_step(browser)
+    press(browser, LEFT)
+    assert current_step(browser) == linked - 1 < last - 1 and find(browser, ".why")
+    browser.back()
+    assert current_step(browser) == last and list_out_of_sight(browser, ".verdict", ".why") == []

@@ -5,6 +5,7 @@
 //   beside    whether a second algorithm's run is shown too; null leaves that to the document
 //   place     what the source pane shows (source.js); the address keeps its section and moment
 //   showsAll  whether a long run is drawn in full, and not only its causal chain (focus.js)
+//   keepsReason  whether the reason is shown also before the step that it is about (violation.js)
 //   isWhole   whether the diagram shrinks to fit the page, which it does until the reader zooms
 
 import { isBranch, lastStepOf } from "./run.js";
@@ -28,6 +29,7 @@ export function read(runs, opensAtEnd) {
     step: step ?? (isWhole ? steps : 0),
     isWhole: isWhole && !found.has("zoom"),
     showsAll: found.get("all") === "1",
+    keepsReason: found.get("why") === "1",
     selected: found.get("select"),
     beside: found.has("beside") ? found.get("beside") === "1" : null,
     zoom: found.get("zoom") === "fit" ? "fit" : Math.min(8, Math.max(0.005, Number(found.get("zoom")) || 1)),
@@ -46,15 +48,24 @@ export function write(view, runs, more = {}) {
   if (view.branch.length) found.set("branch", view.branch.join("."));
   if (view.beside !== null) found.set("beside", Number(view.beside));
   if (view.showsAll) found.set("all", 1);
+  if (view.keepsReason) found.set("why", 1);
   if (view.zoom === "fit") found.set("zoom", "fit");
   else if (Math.abs(view.zoom - 1) > 0.001) found.set("zoom", Number(view.zoom.toFixed(4)));
   if (view.hidden.size) found.set("hide", [...view.hidden].sort((a, b) => a - b).join(","));
   if (view.theme) found.set("theme", view.theme);
   for (const [name, value] of Object.entries(more)) if (value) found.set(name, value);
   const address = `#${found.toString().replaceAll("%2C", ",")}`;
-  if (address === location.hash) return;
+  if (address !== location.hash) changeHistory("replaceState", address);
+}
+
+// Let the browser's Back return to the present view.
+export function remember() {
+  changeHistory("pushState", location.href);
+}
+
+function changeHistory(method, address) {
   try {
-    history.replaceState(null, "", address);
+    history[method](null, "", address);
   } catch {
     // A page inside a notebook has no address of its own.
   }

@@ -1,11 +1,11 @@
 // The viewer's controller. Every control changes the view (address.js) through show(); update() then redraws what depends on the change.
 
-import { read, stepOf, write } from "./address.js";
+import { read, remember, stepOf, write } from "./address.js";
 import { originNote, selectable } from "./assignments.js";
 import { Causality, eventOf } from "./causality.js";
 import { Diagram } from "./diagram.js";
 import { html, replace } from "./dom.js";
-import { canFocus, focusOnChain } from "./focus.js";
+import { canFocus, closeFolds, findOpenFold, focusOnChain } from "./focus.js";
 import { build, findFirstChoice } from "./frame.js";
 import { listenToKeys } from "./keys.js";
 import { Layout, fittingColumn, openingColumn, usualColumn } from "./layout.js";
@@ -17,10 +17,10 @@ import { Player } from "./player.js";
 import { removalPanel } from "./removals.js";
 import { Run } from "./run.js";
 import { picture, savePng, saveSvg } from "./saving.js";
-import { moveByLine, showSource, sourceCard } from "./source.js";
+import { bringSourceIntoView, moveByLine, showSource, sourceCard } from "./source.js";
 import { statementPanel } from "./statements.js";
 import { hasMark, selectionPanel, statePanel } from "./states.js";
-import { hasReason, leadsWithReason, reasonPanel, storyPanel } from "./violation.js";
+import { leadsWithReason, reasonPanel, storyPanel } from "./violation.js";
 import { waitPanel } from "./waits.js";
 import { fill, link, makeScrollersFocusable } from "./widgets.js";
 
@@ -76,7 +76,9 @@ function show(changes) {
   const isOther = (changes.trace ?? view.trace) !== view.trace;
   const isWhole = isOther && opensAtEnd(sources[changes.trace]);
   const leavesPlace = ["step", "trace", "branch", "selected"].some((name) => name in changes);
-  update({ ...view, ...(leavesPlace && { place: null }), ...("zoom" in changes && { isWhole: false }), ...(isOther && { step: isWhole ? Infinity : 0, isWhole, branch: [], selected: null, zoom: 1, hidden: new Set(), beside: null }), ...changes });
+  // The entry of the history is made before the page scrolls, so that Back restores that too.
+  if (changes.keepsReason || changes.place?.origin?.index >= 0) remember();
+  update({ ...view, ...(leavesPlace && { place: null }), ...("zoom" in changes && { isWhole: false }), ...(isOther && { step: isWhole ? Infinity : 0, isWhole, branch: [], selected: null, zoom: 1, hidden: new Set(), beside: null, keepsReason: false }), ...changes });
   write(view, sources, extension.address?.());
 }
 
@@ -93,14 +95,15 @@ function completed() {
   return Math.min(view.step, run.steps.length);
 }
 
-function update(next) {
+function update(next, isFromAddress = false) {
   const before = view;
   view = next;
   const source = sources[view.trace];
-  const isNew = run?.source !== source || String(view.branch) !== String(before.branch) || view.beside !== before.beside || view.showsAll !== before.showsAll;
+  const isNew = run?.source !== source || String(view.branch) !== String(before.branch) || view.beside !== before.beside || view.showsAll !== before.showsAll
+    || findOpenFold(source, view.step) !== findOpenFold(source, before.step);
   const isOther = run?.source !== source;
   if (isNew) showRun(source);
-  if (isOther) parts.arrange(leadsWithReason(run) && !extension.panels ? "staged" : "usual");
+  if (isOther || isFromAddress) parts.arrange(leadsWithReason(run) && !extension.panels ? "staged" : "usual");
   if (view.place?.line) makeRoomForSource();
   view.step = Math.max(0, Math.min(limit(), view.step));
   if (!(stepOf(run, view.selected) <= view.step)) view.selected = null;
@@ -125,13 +128,15 @@ function showRun(source) {
   run.firstDifference = other && source.beside.differences[0]?.[0];
   for (const one of [other, run].filter(Boolean)) extension.onRun?.(one);
   if (offersFocus() && !view.showsAll) focusOnChain(run);
+  if (offersFocus() && !view.showsAll && !other) closeFolds(run, view.step);
   run.isCompact = Boolean(run.focus) || leadsWithReason(run);
   useNotationOf(run);
   document.title = run.called;
   document.body.classList.toggle("built-in", Boolean(run.isBuiltIn));
+  document.body.classList.toggle("example", Boolean(run.example));
   document.body.classList.toggle("two", Boolean(other));
   parts.toSource.hidden = !run.pane?.files.length;
-  parts.toExplanation.hidden = !hasReason(run);
+  parts.toExplanation.hidden = !run.diagnosis;
   run.partOf = (owner, value) => selectable(run, view, goTo, owner, value);
   parts.counter.style.setProperty("min-width", `${7 + 2 * String(run.steps.length).length}ch`);
   parts.slider.max = lastStep();
@@ -175,12 +180,12 @@ function showPanels() {
 
 // The source opens beside the diagram. The arrangement then stays, so that the page does not jump with each step.
 function makeRoomForSource() {
-  if (!run.tla) parts.arrange("staged");
+  if (!run.tla) parts.arrange("staged with-source");
 }
 
 function goToSource() {
   makeRoomForSource();
-  sourceCard.scrollIntoView();
+  bringSourceIntoView();
   sourceCard.querySelector(".code").focus({ preventScroll: true });
 }
 
@@ -217,7 +222,7 @@ function draw() {
   fill(parts.names, buttons);
   const room = roomForDiagram();
   const [usual, fitting] = [usualColumn(run, room), fittingColumn(run, room)];
-  const layout = new Layout(run, view.zoom === "fit" ? fitting : Math.min(usual * view.zoom, view.isWhole ? openingColumn(run, room) : Infinity), view.hidden);
+  const layout = new Layout(run, view.zoom === "fit" ? fitting : Math.min(usual * view.zoom, view.isWhole && !run.hasOpenFold ? openingColumn(run, room) : Infinity), view.hidden);
   const causality = new Causality(run);
   const diagram = new Diagram(run, layout, causality, { step: (to) => goTo({ step: to }), select: (selected) => goTo({ selected }), look });
   drawn = { layout, causality, diagram, room, zoom: layout.column / usual };
@@ -245,8 +250,8 @@ function showStep() {
   for (const button of [parts.next, parts.last]) button.setAttribute("aria-disabled", view.step === limit());
   parts.list.querySelector("[aria-current]")?.removeAttribute("aria-current");
   const entries = [...parts.list.firstChild.children];
-  entries.forEach((entry, i) => entry.toggleAttribute("hidden", i > view.step && !run.byHand));
-  entries[completed()].setAttribute("aria-current", "step");
+  for (const entry of entries) entry.toggleAttribute("hidden", entry.dataset.step > view.step && !run.byHand);
+  entries.findLast((entry) => entry.dataset.step <= completed()).setAttribute("aria-current", "step");
   parts.list.parentNode.hidden = !entries[1] || entries[1].hidden;
   parts.canvas.querySelectorAll(".selected").forEach((element) => element.classList.remove("selected"));
   for (const element of elementsOf(view.selected)) element.classList.add("selected");
@@ -321,7 +326,7 @@ function save(how) {
 }
 
 function listen() {
-  addEventListener("hashchange", () => update(read(sources, opensAtEnd)));
+  addEventListener("hashchange", () => update(read(sources, opensAtEnd), true));
   new ResizeObserver(() => requestAnimationFrame(() => {
     if (roomForDiagram() === drawn.room || matchMedia("print").matches) return;
     draw();

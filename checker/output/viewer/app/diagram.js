@@ -2,7 +2,7 @@
 
 import { eventOf } from "./causality.js";
 import { classes, svg } from "./dom.js";
-import { placeNames } from "./labels.js";
+import { FOLD_TEXT, placeNames, wrap } from "./labels.js";
 import { LANE, MOST_SQUARES, NARROWEST, SQUARES, TOP, isLeft } from "./layout.js";
 import { bar, cross, envelope, head, patterns, rings, shape, square } from "./marks.js";
 import { shortName } from "./parts.js";
@@ -23,7 +23,7 @@ export class Diagram {
     this.packets = new Map();
     this.events = new Map();
     this.bars = [];
-    this.ticks = [];
+    this.ticks = new Map();
     this.tokens = new Map();
     this.timed = [];
     this.clips = ["arrows", "bars"].map((id) => svg("clipPath", { id }, svg("rect", { class: "uncovered", height: layout.height })));
@@ -36,7 +36,7 @@ export class Diagram {
         "aria-label": "Space-time diagram: a line for each process, time to the right", class: classes("diagram", this.tight && "tight", run.steps.length <= LONGEST_ANIMATED && "animated"),
       },
       patterns(), this.clips, this.from(run.steps.length, this.loop()), this.now, this.ground(), this.difference(), this.from(run.violation?.step, this.chain()),
-      this.waits(), this.arrows(), this.marks(), this.from(run.violation?.step, this.ring()), this.from(run.steps.length, this.failure()), [...this.tokens.values()],
+      this.waits(), this.arrows(), run.closedFolds.map((fold) => this.fold(fold)), this.marks(), this.from(run.violation?.step, this.ring()), this.from(run.steps.length, this.failure()), [...this.tokens.values()],
     );
   }
 
@@ -64,23 +64,37 @@ export class Diagram {
     const found = [svg("rect", { x: layout.end, y: TOP, width: layout.right - layout.end, height: last - TOP, class: "beyond" })];
     const every = [1, 5, 10, 20, 50, 100, 200, 500].find((n) => n * layout.column >= 24) || 1000;
     run.steps.forEach((step, i) => {
+      if (run.foldAt(i + 1)) return;
       const x = layout.x(i + 1);
       if (layout.column >= 24) found.push(svg("line", { x1: x, y1: TOP, x2: x, y2: last, class: "grid" }));
       const text = (i + 1) % every === 0 || every === 1 ? String(i + 1) : "";
       const tick = svg("g", { class: "tick", onclick: () => this.on.step(i + 1) },
         svg("rect", { x: x - layout.column / 2, y: 2, width: layout.column, height: TOP - 6, class: "hit" }),
         svg("text", { x, y: TOP - 9, "text-anchor": "middle" }, text));
-      this.ticks.push(tick);
+      this.ticks.set(i + 1, tick);
       found.push(tick);
     });
     found.push(svg("text", { x: layout.end + 4, y: TOP - 9, class: "tick-end" }, run.violation?.failure?.isNext ? "" : "end"));
     for (let process = 1; process <= run.processes; process += 1) found.push(...this.line(process));
     run.steps.forEach((step, i) => {
-      if (step.kind !== "joint") return;
+      if (step.kind !== "joint" || run.foldAt(i + 1)) return;
       const ys = [layout.y(step.processes[0] ?? 1), layout.y(step.processes.at(-1) ?? run.processes)];
       found.push(...[-2, 2].map((d) => this.from(i + 1, svg("line", { x1: layout.x(i + 1) + d, y1: ys[0], x2: layout.x(i + 1) + d, y2: ys[1], class: "joint" }))));
     });
     return svg("g", { "aria-hidden": "true" }, found);
+  }
+
+  // A band in place of like steps, with the sentence on them. A click leads to the first one, which opens the fold.
+  fold([first, last, text]) {
+    const { layout } = this;
+    const [x1, x2, bottom] = [layout.x(first - 0.5) + 3, layout.x(last + 0.5) - 3, layout.below - 8];
+    const [x, leading, label] = [(x1 + x2) / 2, FOLD_TEXT + 2, `steps ${first} to ${last}: ${text}`];
+    const lines = wrap(text, x2 - x1 - 8, Math.floor((bottom - TOP) / leading));
+    const top = (TOP + bottom - lines.length * leading) / 2 + FOLD_TEXT;
+    return this.from(first, svg("g", { class: "fold", role: "img", "aria-label": label, onclick: () => this.on.step(first) }, svg("title", {}, label),
+      svg("rect", { x: x1, y: TOP, width: x2 - x1, height: bottom - TOP, rx: 6 }),
+      svg("text", { x, y: TOP - 9, "text-anchor": "middle", class: "tick-end" }, `${first}–${last}`),
+      lines.map((line, i) => svg("text", { x, y: top + i * leading, "text-anchor": "middle", "font-size": FOLD_TEXT }, line))));
   }
 
   line(process) {
@@ -152,7 +166,7 @@ export class Diagram {
   }
 
   arrows() {
-    const order = this.run.packets.filter((packet) => this.shown(packet.to) && this.shown(packet.sender));
+    const order = this.run.packets.filter((packet) => this.shown(packet.to) && this.shown(packet.sender) && !packet.isFolded);
     order.sort((a, b) => (RANK[a.role] ?? 2) - (RANK[b.role] ?? 2) || a.number - b.number);
     return svg("g", { "clip-path": "url(#arrows)" }, order.map((packet) => this.arrow(packet)));
   }
@@ -189,7 +203,7 @@ export class Diagram {
   marks() {
     const { run, layout } = this;
     return svg("g", {}, run.happenings.map((happening, i) => {
-      if (!this.shown(happening.process)) return null;
+      if (!this.shown(happening.process) || run.foldAt(happening.step)) return null;
       const [x, y] = [layout.x(happening.step) + (happening.shift ?? 0), layout.y(happening.process)];
       const event = eventOf(happening.step, happening.process);
       const isDelivery = happening.shape === "delivery";
@@ -252,7 +266,7 @@ export class Diagram {
     this.element.classList.toggle("violated", run.isViolated(step));
     [layout.x(step + 0.5) + 5, layout.x(step + 0.97)].forEach((x, i) => this.clips[i].firstChild.setAttribute("width", isOver ? layout.width : x));
     for (const [since, element] of this.timed) element.classList.toggle("later", since > step);
-    this.ticks.forEach((tick, i) => tick.classList.toggle("current", i + 1 === step && !hasFailed));
+    this.ticks.forEach((tick, number) => tick.classList.toggle("current", number === step && !hasFailed));
     this.moveEnvelopes(step);
   }
 

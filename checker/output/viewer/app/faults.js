@@ -1,8 +1,8 @@
-// Marks in states and headers what a violation is about. Each mark rests on a finding in the document.
+// Marks in states and headers what the violation or its explanation names, and nothing else.
 
 import { html } from "./dom.js";
 import { readEntry, showFact } from "./notation.js";
-import { holdsMessage, show } from "./values.js";
+import { show } from "./values.js";
 import { chip } from "./widgets.js";
 
 // The redundant and missing facts among `items`, as [message, process, status], if the run violates Minimality.
@@ -24,23 +24,9 @@ export function faultOfFacts(run, facts) {
   };
 }
 
-// The parts of a state that are known to be wrong after a step (marked_values.py), or undefined.
-export function wrongParts(run, process, step) {
-  const { wrong } = run.violation ?? {};
-  return wrong && wrong.process === process && step >= wrong.step ? wrong : undefined;
-}
-
-// The `fault` for a state. It also marks a stuck message, a wrong part, and a value that the deciding test read.
+// The `fault` for a state. It also marks the values that the explanation lists as read by the deciding test.
 export function faultOfState(run, process, step, facts) {
-  const { violation } = run;
-  if (!violation) return undefined;
-  const { read, message } = violation;
-  const isHere = run.isViolated(step) && (violation.process ?? process) === process;
-  const isStuck = isHere && run.violatedProperty.blamesWait && run.at(violation.step).held.some(([one, at]) => one === message && at === process);
+  const { read } = run.diagnosis ?? {};
   const tested = read?.process === process && step >= read.step - 1 ? read.parts : [];
-  return (item, name) => {
-    if (faultOfFacts(run, facts)(item) || (isStuck && holdsMessage(item, message))) return "offends";
-    if (wrongParts(run, process, step)?.parts.includes(name)) return "offends";
-    return tested.includes(`${name} = ${show(item)}`) && "tested-part";
-  };
+  return (item, name) => faultOfFacts(run, facts)(item) || (tested.includes(`${name} = ${show(item)}`) && "tested-part");
 }

@@ -72,8 +72,10 @@ export function build(act, player, names) {
   const arrangements = {
     // The states stay in view, beside everything else.
     usual: () => [column(diagramCard, pair([chosen, asked], [sent, told]), reason, pair(listCard, properties), sourceCard), states],
-    // The diagram and the states stay in view, beside the reason or the source.
+    // The diagram and the states stay in view, beside the reason.
     staged: () => [html("div", { class: "stage" }, diagramCard, states), column(reason, chosen, sent, asked, told, listCard, properties, sourceCard)],
+    // The same, but the reason leaves most of its screen to the source.
+    "staged with-source": () => [html("div", { class: "stage" }, diagramCard, states), column(html("div", { class: "reading" }, reason, sourceCard), chosen, sent, asked, told, listCard, properties)],
   };
   parts.arrange = (name) => {
     if (main.className === name) return;

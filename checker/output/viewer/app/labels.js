@@ -4,6 +4,7 @@ import { LABEL, NARROWEST, isLeft } from "./layout.js";
 import { shortName } from "./parts.js";
 
 const SMALL = 10.5; // the font size of a caption, and of the address on an envelope
+export const FOLD_TEXT = 12; // that of the text on a fold
 const CAPTION_GAP = 4;
 let ruler = null;
 
@@ -16,18 +17,19 @@ export function placeNames(run, layout) {
     : spots.map((spot) => ({ ...spot, x: Math.max(0, Math.min(spot.x, layout.width - spot.width)) })));
   const near = new Near(Math.max(120, 2 * layout.column));
   for (const packet of run.packets) {
-    if (shown(packet.to) && shown(packet.sender)) near.add("arrows", [...layout.start(packet), ...layout.landing(packet)]);
+    if (shown(packet.to) && shown(packet.sender) && !packet.isFolded) near.add("arrows", [...layout.start(packet), ...layout.landing(packet)]);
   }
   for (const bar of run.bars) {
     const { x1, x2, y } = layout.edges(bar);
     if (shown(bar.process)) near.add("bars", [x1, y, x2, y + layout.lane]);
   }
+  for (const fold of run.closedFolds) near.add("bars", [layout.x(fold[0] - 0.5), 0, layout.x(fold[1] + 0.5), layout.height]);
   const { ring } = run.violation ?? {};
   if (ring) near.add("bars", [layout.x(ring[0]) - 14, layout.y(ring[1]) - 14, layout.x(ring[0]) + 14, layout.y(ring[1]) + 14]);
   // Captions, and the question marks of messages that are gone, have fixed places, which the names avoid.
   const gone = run.packets.filter(({ lost, inferred }) => lost && inferred).map((packet) => layout.landing(packet));
   const captions = run.happenings.map(({ caption, text, step, process }) => {
-    if (!caption || !shown(process) || layout.column < NARROWEST) return null;
+    if (!caption || !shown(process) || run.foldAt(step) || layout.column < NARROWEST) return null;
     const [short, x, above] = [shorten(caption, layout.column - CAPTION_GAP), layout.x(step), layout.y(process) - (text ? 32 : 17)];
     const half = widthOf(short, SMALL, 400) / 2;
     const isCovered = !text && gone.some(([gx, gy]) => Math.abs(gx + 4 - x) < half + 4 && Math.abs(gy + 4 - above) < 16);
@@ -37,7 +39,7 @@ export function placeNames(run, layout) {
   });
   for (const [x, y] of gone) near.add("names", [x, y - 7, x + 8, y + 7]);
   const place = (happening) => {
-    if (!happening.text || !shown(happening.process) || run.focus?.steps.has(happening.step) === false) return null;
+    if (!happening.text || !shown(happening.process) || run.foldAt(happening.step) || run.focus?.steps.has(happening.step) === false) return null;
     const away = ring && ring[0] === happening.step && ring[1] === happening.process ? 15 : 7;
     const spots = around(happening.text, layout.x(happening.step) + (happening.shift ?? 0), layout.y(happening.process), away, happening.isNamedLeft ?? happening.shape === "send");
     // Of two marks in one step, each keeps its name on its own side.
@@ -49,7 +51,7 @@ export function placeNames(run, layout) {
   const marks = run.happenings.map((happening, i) => (happening.shape === "send" ? sends[i] : place(happening)));
   const inTransit = new Map();
   for (const packet of run.packets) {
-    if ((packet.message || packet.kind) && shown(packet.to) && isLeft(packet) && run.focus?.packets.has(packet.number) !== false) {
+    if ((packet.message || packet.kind) && shown(packet.to) && isLeft(packet) && !packet.isFolded && run.focus?.packets.has(packet.number) !== false) {
       const { failure } = run.violation ?? {};
       const away = failure?.message === packet.message && failure?.process === packet.to ? 15 : 6;
       inTransit.set(packet.number, best(inside(around(shortName(run, packet.message, packet.kind), ...layout.landing(packet), away, false)), near));
@@ -73,6 +75,16 @@ function widthOf(text, size, weight) {
   ruler ??= { context: document.createElement("canvas").getContext("2d"), family: getComputedStyle(document.body).fontFamily };
   ruler.context.font = `${weight} ${size}px ${ruler.family}`;
   return ruler.context.measureText(text).width;
+}
+
+// The lines of a small text within a width. If they are too many, the last one ends in "…".
+export function wrap(text, room, maxLines) {
+  const lines = [];
+  for (const word of text.split(" ")) {
+    if (lines.length && widthOf(`${lines.at(-1)} ${word}`, FOLD_TEXT, 400) <= room) lines.push(`${lines.pop()} ${word}`);
+    else lines.push(shorten(word, room * SMALL / FOLD_TEXT));
+  }
+  return lines.length > maxLines ? [...lines.slice(0, maxLines - 1), "…"] : lines;
 }
 
 // A caption without as much of its middle as it takes to fit. The title of its mark has the whole text.

@@ -13,6 +13,8 @@ const LOST_AFTER = 0.6; // the share of its way at which the arrow of a lost pac
 const ROOM_FOR_LOOP = 34;
 const MARGIN = 8;
 
+const FOLD = 116; // the width of a fold
+
 export const LANE = 17;
 export const NARROW_LANE = 6;
 export const TOP = 30; // the height of the row of step numbers
@@ -60,7 +62,12 @@ export class Layout {
   }
 
   x(step) {
-    return LEFT + (step - 0.4) * this.column;
+    let x = LEFT + (step - 0.4) * this.column;
+    for (const [first, last] of this.run.closedFolds) {
+      const count = last - first + 1;
+      x += Math.max(0, Math.min(count, step - first + 0.5)) * (FOLD / count - this.column);
+    }
+    return x;
   }
 
   y(process) {
@@ -136,7 +143,7 @@ export function isLeft(packet) {
 
 // The columns after the end: for the packets in transit, and for a step in which the model fails.
 function slotsOf(run) {
-  return Math.max(run.violation?.failure?.isNext ? 1 : 0, ...run.packets.filter(isLeft).map((packet) => packet.slot + 1));
+  return Math.max(run.violation?.failure?.isNext ? 1 : 0, ...run.packets.filter((packet) => isLeft(packet) && !packet.isFolded).map((packet) => packet.slot + 1));
 }
 
 // The width of a step at zoom 1: as wide as the page allows, within what is readable.
@@ -150,10 +157,12 @@ export function usualColumn(run, room) {
 
 // A page opens with the whole run in sight, unless that would cut the names of TLA+ actions to a few letters.
 export function openingColumn(run, room) {
-  return Math.max(fittingColumn(run, room), run.tla && usualColumn(run, room) >= LONG_NAMES ? LEGIBLE : 0);
+  return Math.max(fittingColumn(run, room), run.closedFolds.length ? NARROWEST : 0, run.tla && usualColumn(run, room) >= LONG_NAMES ? LEGIBLE : 0);
 }
 
 export function fittingColumn(run, room) {
   const slots = slotsOf(run);
-  return (room - LEFT - MARGIN - 22) / (run.steps.length + 0.6 + (slots ? 0.75 * (slots + 0.4) : 0));
+  const columns = run.closedFolds.reduce((count, [first, last]) => count - (last - first + 1), run.steps.length);
+  const left = Math.max(room / 4, room - FOLD * run.closedFolds.length);
+  return (left - LEFT - MARGIN - 22) / (columns + 0.6 + (slots ? 0.75 * (slots + 0.4) : 0));
 }

@@ -4,7 +4,7 @@ import { goTo, open } from "./app.js";
 import { html } from "./dom.js";
 import { MEANINGS, STAMPS } from "./meanings.js";
 import { nextPanel } from "./panels.js";
-import { count } from "./sentences.js";
+import { count, listed } from "./sentences.js";
 import { chip, fold, link, note } from "./widgets.js";
 
 const documents = JSON.parse(document.getElementById("data").textContent);
@@ -51,10 +51,11 @@ function onward(run, view) {
   return html("p", {}, html("a", { class: "primary", href }, title ? `Next lesson: ${title}` : "That was the last lesson"));
 }
 
-function exercise({ title, task, hint, file, commands, isInPlayground, address }) {
+function exercise({ title, task, hint, file, properties, commands, isInPlayground, address }) {
   const prose = (text) => text.split("`").map((part, i) => (i % 2 ? html("code", {}, part) : part));
+  const offer = (name) => html("a", { href: name, download: name }, name);
   const inTerminal = [
-    html("p", {}, "Mend ", html("a", { href: file, download: file }, file), " until these checks hold without a warning:"),
+    html("p", {}, "Mend ", offer(file), properties.length > 0 && [", with ", listed(properties.map(offer)), " beside it,"], " until these checks hold without a warning:"),
     html("ul", {}, commands.map((command) => html("li", {}, html("code", {}, command)))),
     fold(`hint ${file}`, "Hint", html("p", {}, prose(hint))),
   ];

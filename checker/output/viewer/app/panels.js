@@ -15,10 +15,7 @@ export function heading(run, showsVerdict) {
   return [
     html("h1", {}, run.title || run.called),
     showsVerdict && violation && html("p", { class: "outcome verdict", tabindex: "0" }, chip("bad", `violated: ${violation.property}`), " ", violation.explanation),
-    run.example && !run.branch.length && [
-      html("p", { class: "outcome", tabindex: "0" }, chip("good", `possible: ${run.example.question}`), " ", run.example.explanation),
-      run.example.why && fold("why-true", "Why it is true", html("code", { class: "excerpt" }, run.example.why)),
-    ],
+    run.example && !run.branch.length && html("p", { class: "outcome", tabindex: "0" }, chip("good", `possible: ${run.example.question}`), " ", run.example.explanation),
     run.isBeyondBound && html("p", { class: "outcome" }, chip("open", "beyond the bound"), " This sampled run lies outside the bound within which the check holds."),
     run.exampleRemark && !run.branch.length && html("p", { class: "outcome" }, chip("good", "an example"), ` The check holds within its bounds, and this is one of its runs. ${run.exampleRemark}`),
     run.exhibit !== undefined && html("p", {}, html("a", { href: "index.html" }, "Gallery"), run.exhibit && ` › ${run.exhibit}`),
@@ -123,7 +120,12 @@ export function propertyPanel(run, step, goTo) {
   return rows.some(Boolean) && [html("h2", {}, "Properties after this step"), html("table", { class: "properties" }, html("tbody", {}, rows))];
 }
 
+// An entry for each step that is not folded, and one for each fold, which leads to its first step.
 export function stepList(run, goTo) {
-  const entry = (i, text) => html("li", {}, link([html("span", { class: "number" }, String(i)), html("span", {}, text)], () => goTo({ step: i })));
-  return html("ol", { class: "steps" }, entry(0, "The start."), run.steps.map((step) => entry(step.number, aboutStep(run, step))));
+  const entry = (step, number, text) => html("li", { "data-step": step }, link([html("span", { class: "number" }, String(number)), html("span", {}, text)], () => goTo({ step })));
+  const steps = run.steps.map((step) => {
+    const [first, last, text] = run.foldAt(step.number) ?? [];
+    return first ? first === step.number && entry(first, `${first}–${last}`, text) : entry(step.number, step.number, aboutStep(run, step));
+  });
+  return html("ol", { class: "steps" }, entry(0, 0, "The start."), steps);
 }

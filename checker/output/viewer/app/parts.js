@@ -33,7 +33,7 @@ function withoutMiddle(name) {
 export function placeInSlots(packets, failure) {
   const left = packets.filter(isLeft);
   const isReceived = ({ message, sender, to }) => message === failure.message && to === failure.process && sender === (failure.sender ?? sender);
-  const failing = failure?.label?.startsWith("receive ") && left.find(isReceived);
+  const failing = failure?.isReceipt && left.find(isReceived);
   if (failing) failing.slot = 0;
   const taken = new Map();
   for (const packet of left.filter((one) => one !== failing)) {

@@ -8,6 +8,13 @@ export const HUES = 8;
 
 // What the run of a model has in common with that of a TLA+ specification (tla_run.js).
 export class BaseRun {
+  // The folds that are drawn as such, each [first step, last step, text]. focus.js chooses them.
+  closedFolds = [];
+
+  foldAt(step) {
+    return this.closedFolds.find((fold) => isWithin(step, fold));
+  }
+
   // What is known after so many steps.
   at(step) {
     return step === 0 ? this.atStart : this.steps[step - 1];
@@ -61,8 +68,8 @@ export class Run extends BaseRun {
 
   // What a signal says besides its kind, in brackets; "" for a message, and for a batch, whose name says it.
   contentsOf(content) {
-    const [message, , , control, , , , carries] = this.values[content] ?? [];
-    if (message !== null || (carries?.length && this.kindOf(content).startsWith("["))) return "";
+    const [message, , , control, , , kind, carries] = this.values[content] ?? [];
+    if (message !== null || (carries?.length && !kind)) return "";
     return showContents(this.values[control], this.kindOf(content));
   }
 
@@ -209,7 +216,9 @@ export class Run extends BaseRun {
       const { number, processes } = this.add({ move, pending, node, truths, others: [] });
       found.push(...broken.map((one) => ({ ...one, step: number, reasons: [], ring: processes.includes(one.process) ? [number, one.process] : null })));
     }
-    this.violation = found.find((one) => one.property === this.violation?.property) ?? found[0] ?? null;
+    const violation = found.find((one) => one.property === this.violation?.property) ?? found[0] ?? null;
+    if (!violation || violation !== this.violation) this.diagnosis = null;
+    this.violation = violation;
     this.loop = null;
   }
 
@@ -238,6 +247,10 @@ export class Run extends BaseRun {
     }
     return [];
   }
+}
+
+export function isWithin(step, [first, last]) {
+  return first <= step && step <= last;
 }
 
 export function lastStepOf(source) {

@@ -1,7 +1,7 @@
 // A run in sentences. Each function returns a list of texts and elements; the name of a message has its colour.
 
 import { html } from "./dom.js";
-import { fieldsOf, holdsMessage, isRecord } from "./values.js";
+import { holdsMessage } from "./values.js";
 
 const MOST_NAMED = 3;
 const MAX_NAMED_DELIVERIES = 10;
@@ -42,9 +42,16 @@ function whom(run, processes) {
   return words`processes ${listed(processes.map(String))}`;
 }
 
-function some(run, messages, limit = MOST_NAMED) {
-  const rest = messages.length - limit;
-  return listed([...messages.slice(0, limit).map((message) => named(run, message)), ...(rest > 0 ? [`${rest} more`] : [])]);
+function abridged(parts, limit = MOST_NAMED) {
+  return listed(parts.length > limit ? [...parts.slice(0, limit), `${parts.length - limit} more`] : parts);
+}
+
+function some(run, messages, limit) {
+  return abridged(messages.map((message) => named(run, message)), limit);
+}
+
+function destinations(packets) {
+  return [...new Set(packets.map(({ to }) => to))];
 }
 
 export function aboutStep(run, step) {
@@ -54,8 +61,11 @@ export function aboutStep(run, step) {
   const there = step.delivered.filter(([, at]) => at !== step.process).map(([one, at]) => words`; ${run.who(at)} delivers ${named(run, one)} at once`);
   const signals = (step.packets ?? []).filter((packet) => !packet.message && (packet.kind || packet.contents) && step.kind !== "duplicate");
   const answers = [...Map.groupBy(signals, ({ kind, contents }) => `${kind} ${contents}`).values()].map((alike) =>
-    words`, and sends ${withContents(run, alike[0])} to ${whom(run, [...new Set(alike.map(({ to }) => to))])}`);
-  const delivers = [here.length ? words`, and delivers ${some(run, here, MAX_NAMED_DELIVERIES)}${step.atomic ? " atomically" : ""}` : "", answers, there];
+    words`, and sends ${withContents(run, alike[0])} to ${whom(run, destinations(alike))}`);
+  const others = (step.packets ?? []).filter((packet) => packet.message && step.kind !== "duplicate" && !(step.kind === "send" && packet.message === step.message));
+  const transmits = [...Map.groupBy(Map.groupBy(others, ({ message }) => message).values(), (copies) => destinations(copies).join()).values()].map((alike) =>
+    words`, and transmits ${some(run, alike.map(([copy]) => copy.message), MAX_NAMED_DELIVERIES)} to ${whom(run, destinations(alike[0]))}`);
+  const delivers = [here.length ? words`, and delivers ${some(run, here, MAX_NAMED_DELIVERIES)}${step.atomic ? " atomically" : ""}` : "", transmits, answers, there];
   switch (step.kind) {
     case "send": {
       if (run.compared) return words`${who} does ${message}, and sends the update.`;
@@ -63,7 +73,7 @@ export function aboutStep(run, step) {
       return words`${who} sends ${message} to ${whom(run, step.dests)}${delivers}${depends}.`;
     }
     case "receive":
-      if (here.length === 1 && here[0] === step.message) return words`${who} delivers ${message}${answers}.`;
+      if (here.length === 1 && here[0] === step.message) return words`${who} delivers ${message}${transmits}${answers}.`;
       return words`${who} receives ${message} from ${run.who(step.from)}${delivers}.`;
     case "internal":
       if (run.compared) return step.called === "reload" ? words`${who} is saved and loaded.` : words`${who} does ${step.called}.`;
@@ -91,7 +101,7 @@ export function whyItWaits(run, step, message, at) {
   const send = run.sends.get(message);
   if (!send.dests.includes(at)) return words`${waits}, which is none of its destinations.`;
   if (run.isDelivered(message, at, step)) return words`Another copy of ${waits}, which has delivered that message already.`;
-  if (!run.isCausal) return words`${waits}.${storage(run, step, message, at)}${signalsAbout(run, step, message)}`;
+  if (!run.isCausal) return words`${waits}.${signalsAbout(run, step, message)}`;
   const unseen = run.before(message).filter((other) => !run.isDelivered(other, at, step));
   const missing = unseen.filter((other) => run.sends.get(other).dests.includes(at));
   if (!missing.length && send.after) return words`${waits}, although no message on which it depends is missing there.`;
@@ -110,19 +120,11 @@ export function whyItWaits(run, step, message, at) {
   return words`${waits}; ${named(run, first)}, ${link}, ${whereabouts(run, step, first, at)}.${more}`;
 }
 
-// The fields of a process's state that hold a message, as a sentence.
-function storage(run, step, message, at) {
-  const state = run.values[run.statesAt(step)[at - 1].state];
-  const fields = isRecord(state) ? fieldsOf(state).filter(([, value]) => holdsMessage(value, message)) : [];
-  return fields.length ? words` It is stored there in ${listed(fields.map(([name]) => html("code", {}, name)))}.` : "";
-}
-
 // The signals in transit that mention a message, as a sentence.
 function signalsAbout(run, step, message) {
   const signals = inTransit(run, step).filter((packet) => !packet.message && holdsMessage(run.values[packet.control], message));
-  const told = signals.slice(0, MOST_NAMED).map((packet) => words`${withContents(run, packet)} from ${run.who(packet.sender)} to ${run.who(packet.to)}`);
-  if (signals.length > MOST_NAMED) told.push(`${signals.length - MOST_NAMED} more`);
-  return told.length ? words` Not received yet: ${listed(told)}.` : "";
+  const told = signals.map((packet) => words`${withContents(run, packet)} from ${run.who(packet.sender)} to ${run.who(packet.to)}`);
+  return told.length ? words` Not received yet: ${abridged(told)}.` : "";
 }
 
 function inTransit(run, step) {
@@ -176,7 +178,7 @@ export function storyOf(run) {
       ...reasons.map((reason) => [reason, null]),
       ...run.at(step).withheld.filter((one) => one === message).map((one) => [words`No packet of ${named(run, one)} has left its sender.`, run.sends.get(one).number]),
       run.loop !== null && [`Everything from step ${run.loop + 1} on repeats for ever.`, run.loop + 1],
-      property === "Delivery" && left.length > 0 && step === run.steps.length && [words`Still in transit: ${listed(left)}.`, null],
+      property === "Delivery" && left.length > 0 && step === run.steps.length && [words`Still in transit: ${abridged(left, MAX_NAMED_DELIVERIES)}.`, null],
     ].filter(Boolean);
   }
   const found = chain.flatMap((later, i) => {

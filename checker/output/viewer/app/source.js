@@ -21,22 +21,25 @@ export function when(step, isAfter) {
 // A button that leads to a mark's step and line.
 export function linkToMark(mark, text, goTo) {
   const { step, section, moment, file, line } = mark;
-  return link(text, () => goTo({ step, branch: [], place: { section, moment, file, line, isQuoted: true } }), "to-line");
+  return link(text, () => goTo({ step, branch: [], place: { section, moment, file, line }, keepsReason: true }), "to-line");
 }
 
 // `move` is "back", "into", "over" or "out".
 export function moveByLine(move) {
   const changes = !sourceCard.hidden && findMove(shown.run, shown.step, shown.at, move);
-  if (changes) goToMoment(changes);
+  if (changes) shown.goTo(changes);
 }
 
 function seek(moment) {
-  goToMoment(atMoment(shown.pane, shown.at.section, moment));
+  shown.goTo(atMoment(shown.pane, shown.at.section, moment));
 }
 
-// A reader who has come from a line of the explanation keeps that in sight.
-function goToMoment({ step, place }) {
-  shown.goTo({ step, place: { ...place, isQuoted: shown.place?.isQuoted } });
+// Beside the diagram, the pane shares one screen with the reason above it (frame.js).
+export function bringSourceIntoView() {
+  keepInSight(code.querySelector("[aria-current]"));
+  document.querySelector(".reading .reason-card :focus")?.scrollIntoView({ block: "nearest" });
+  sourceCard.closest(".reading")?.scrollIntoView({ block: "nearest" });
+  sourceCard.scrollIntoView({ block: "nearest" });
 }
 
 // Bring the pane up to date. `lead` is shown above the source.
@@ -89,7 +92,7 @@ export function showSource(run, view, goTo, lead) {
   });
   if (moment && !differs("pane", "file", "section")) keepInSight(code.children[current - 1]);
   else scrollToLines(targets.find((target) => isHere(target) && target.line)?.line);
-  if (place?.line) sourceCard.scrollIntoView({ block: "nearest" });
+  if (place?.line) bringSourceIntoView();
 }
 
 function layOut(file, marks, goTo) {

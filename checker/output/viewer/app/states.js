@@ -1,7 +1,7 @@
 // The states of the processes, and the control information of the selected packet; of two algorithms side by side.
 
 import { classes, html } from "./dom.js";
-import { factChips, faultOfFacts, faultOfState, wrongFacts, wrongParts } from "./faults.js";
+import { factChips, faultOfFacts, faultOfState, wrongFacts } from "./faults.js";
 import { showFact, useNotationOf } from "./notation.js";
 import { focusRemoval, removalsAt } from "./removals.js";
 import { aboutPacket, aboutStep, count, whyItWaits } from "./sentences.js";
@@ -17,7 +17,9 @@ export function statePanel(run, other, view, inWords, headers) {
   if (!run.hasStates) return null;
   const sides = [run, other].filter(Boolean).map((one) => {
     const step = Math.min(view.step, one.steps.length);
-    return { run: one, states: one.statesAt(step), wait: areWaitsIncidental(one, view) ? null : explainedWait(one, { ...view, step }) };
+    // At the violation, the marks are those of the explanation, if it has any.
+    const isExplained = one.violation?.step === step && !view.selected && one.pane && one.diagnosis?.read?.parts.length > 0;
+    return { run: one, states: one.statesAt(step), wait: areWaitsIncidental(one, view) || isExplained ? null : explainedWait(one, { ...view, step }) };
   });
   const cards = run.initial.map((_, i) => {
     if (view.hidden.has(i + 1)) return null;
@@ -30,14 +32,12 @@ export function statePanel(run, other, view, inWords, headers) {
         factChips(run, wrongFacts(run, run.at(sides[0].states[i].since).items?.[i + 1]))),
       html("div", { class: other && "sides" }, bodies));
   });
-  const signs = [["offends", "what is wrong"], ["tested-part", "read by the deciding test"], ["new", "changed"], ["gone", "removed"], ["blocks", "makes a message wait"], ["differs", run.reference ? `differs under ${run.beside.names[1]}` : "differs between the two"]];
+  const signs = [["offends", "redundant"], ["tested-part", "read by the deciding test"], ["new", "changed"], ["gone", "removed"], ["blocks", "makes a message wait"], ["differs", run.reference ? `differs under ${run.beside.names[1]}` : "differs between the two"]];
   const stopped = other?.steps.length < view.step && note(`The right side stops after step ${other.steps.length}: it cannot take the next one.`);
   // The source pane may be in the middle of the step.
   const moment = run.pane && view.step > 0 && ` after step ${view.step}`;
-  const wrong = wrongParts(run, run.violation?.wrong?.process, view.step);
   const used = signs.filter(([kind]) => hasMark([cards, headers], kind));
   return [html("h2", {}, run.isOfLog ? "The latest log entry of each process" : run.compared ? "What each replica shows" : "What each process stores", moment), other && sideNames(run), stopped, html("div", { class: "state-list" }, cards), html("p", { class: "signs" }, used.map(([kind, text]) => html("span", { class: kind }, text))),
-    wrong && hasMark(cards, "offends") && html("p", { class: "muted small" }, wrong.note),
     run.notation && !inWords && html("p", { class: "muted small" }, html("code", {}, "m → 2, 3"), " means: m must still reach 2 and 3.")];
 }
 

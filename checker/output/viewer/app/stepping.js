@@ -5,13 +5,15 @@ import { classes, html } from "./dom.js";
 import { download } from "./saving.js";
 
 const TOKEN = new URLSearchParams(location.search).get("token");
+const ENDED = "precede step is no longer running, so no step can be taken, and nothing saved. The arrow keys still show the run so far.";
 const branches = [];
 let now = JSON.parse(document.getElementById("data").textContent)[0];
 let said = null;
 let busy = false;
 
 async function ask(what, path) {
-  const answer = await fetch(what, { method: "POST", headers: { "X-Token": TOKEN, "Content-Type": "application/json" }, body: JSON.stringify({ path }) });
+  const answer = await fetch(what, { method: "POST", headers: { "X-Token": TOKEN, "Content-Type": "application/json" }, body: JSON.stringify({ path }) })
+    .catch(() => Promise.reject(new Error(ENDED)));
   const text = await answer.text();
   if (!answer.ok) throw new Error(text.trim() || `the server says ${answer.status}`);
   return text;
@@ -51,7 +53,7 @@ function panel(at) {
       place === taken ? html("span", { class: "chip now" }, "taken") : taken !== undefined ? html("span", { class: "chip muted" }, "branch") : null));
   return [
     html("h2", {}, "Take a step"),
-    said && html("p", { class: "chip bad" }, said),
+    said && html("p", { class: "failed-request", role: "alert" }, said),
     choices.length ? html("ol", { class: "others choices" }, rows) : html("p", { class: "muted" }, "Nothing is enabled within the bounds."),
     html("p", { class: "actions" },
       html("button", { disabled: !now.path.length, onclick: () => follow(now.path.slice(0, -1), now.path.length - 1) }, "undo the last step"), " ",

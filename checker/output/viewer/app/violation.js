@@ -1,4 +1,4 @@
-// Why a run goes wrong. The reason is the terminal's (reason.py), and is only laid out here.
+// Why a run goes wrong, or answers its question. The reason is the terminal's (reason.py), and is only laid out here.
 
 import { html } from "./dom.js";
 import { storyOf } from "./sentences.js";
@@ -7,27 +7,23 @@ import { breakable, codeOf, fold, link, note } from "./widgets.js";
 
 const MAX_DEPTH = 5;
 
-// The panels stay while the reader follows their lines back to earlier steps.
-function isShown(run, view) {
-  return run.isViolated(view.place?.isQuoted ? Infinity : view.step);
+// Once the reader has followed a link of these panels to an earlier step, they stay.
+function isShown(view, step) {
+  return view.keepsReason || view.step >= step;
 }
 
-function linkToStep(step, goTo) {
-  return step && link(`step ${step}`, () => goTo({ step }), "to-step");
-}
-
-export function hasReason({ violation }) {
-  return violation?.why?.length > 0;
+function linkToStep(step, goTo, text = `step ${step}`) {
+  return step && link(text, () => goTo({ step, keepsReason: true }), "to-step");
 }
 
 // The reader of a paper's algorithm or of a lesson did not write the lines, and gets the story first.
 export function leadsWithReason(run) {
-  return hasReason(run) && !run.isBuiltIn && !run.hasNamedIndices;
+  return Boolean(run.diagnosis) && !run.isBuiltIn && !run.hasNamedIndices;
 }
 
 // The events that make up the violation, and the readings under which it happens.
 export function storyPanel(run, view, goTo) {
-  if (!isShown(run, view)) return null;
+  if (!run.violation || !isShown(view, run.violation.step)) return null;
   const { property } = run.violation;
   const meaning = run.properties.find(({ name }) => name === property)?.meaning;
   const story = storyOf(run).map(([text, at]) => html("li", {}, text, " ", linkToStep(at, goTo)));
@@ -46,8 +42,8 @@ function firstDifference(run, step, text, view, goTo) {
 }
 
 export function reasonPanel(run, view, goTo) {
-  if (!hasReason(run) || !isShown(run, view)) return null;
-  const { why, whole } = run.violation;
+  if (!run.diagnosis || !isShown(view, run.violation?.step ?? run.diagnosis.step)) return null;
+  const { why, whole } = run.diagnosis;
   const reason = html("div", { class: "why" }, layOutRows(run, why, goTo));
   reason.querySelector(".rows-of-reason")?.classList.add("deciding");
   return [
@@ -78,5 +74,5 @@ function layOutRows(run, rows, goTo) {
 function layOutPiece(run, [kind, text, target], goTo) {
   if (kind === "code") return codeOf(text);
   if (kind === "line") return linkToMark(run.pane.marks[target], text, goTo);
-  return kind === "step" ? link(text, () => goTo({ step: target, place: { isQuoted: true } }), "to-step") : breakable(text);
+  return kind === "step" ? linkToStep(target, goTo, text) : breakable(text);
 }
