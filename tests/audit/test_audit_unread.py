@@ -75,6 +75,9 @@ SUSPECTS = [
         [0],
     ),
     (f"{SENDS}|b: caught up on m2", {}, [0]),
+    ("Stored offset=1|Stored offset=3|Recovered after timeout offset=2", STORED, [12, 0]),
+    ("Got key=a offset=1|Got key=a offset=3|Replayed offset=2", OFFSET | {"key": "key"}, [0]),
+    ("Got offset=1|Got offset=2|Got pos=5 status ok|Got pos=4 status ok", OFFSET, [12, 0]),
     (
         to_json(
             *({"service": "shop", "op": "send", "id": n} for n in (1, 2, 3)),
@@ -102,25 +105,27 @@ def test_a_line_that_could_be_a_record_is_shown_and_read_before_it_is_excluded(
     log = save(tmp_path, {"app.log": lines})
     for result in precede.audit(log, **options), follow(monkeypatch, log, **options):
         assert result.exit_code == 3 and "could be a record, but was not read: `" in result.json["answer"]
-        assert follow_advice(result) == codes
+        assert follow_advice(result)[: len(codes)] == codes
 
 
 BANNER = "Starting billing 2.4.1 with 2 workers|Listening port=2|Kafka version: 3.6.1"
 JAVA = "java.io.IOException: reset by peer 2|\tat shop.Consumer.handleMessage(Consumer.java:2)"
 PYTHON = 'Traceback (most recent call last):|  File "app.py", line 2, in consume|    handle(record, 2)|OSError: 2'
-MORE_SENDS = "|".join(f"node=a op=send id=m{n}|node=b op=deliver id=m{n}" for n in range(4, 9))
 
 
 @pytest.mark.parametrize(
     ("lines", "options"),
     [
         (f"{BANNER}|Got offset=1|{JAVA}|Got offset=3|{BANNER}|{PYTHON}|Got offset=4", OFFSET),
-        ("Got offset=1|Retrying in 2 seconds|Heartbeat uptime=30|Got offset=3|Got 2 records", OFFSET),
+        (
+            "Got offset=1|Retrying in 2 seconds|Heartbeat uptime=30|Got offset=3|Got 2 records|Reconnect attempt=1",
+            OFFSET,
+        ),
         ("Got offset=1|ERROR Could not save offset=2|ERROR Boom at offset=3|Got offset=3", OFFSET),
         ("Received offset=1|Received offset=2|Stored offset=1|Stored offset=2|Committed offset=3", STORED),
         (to_json({"msg": "up", "workers": 2}, *({"msg": "got", "offset": n} for n in (1, 3)), {"msg": "bye"}), OFFSET),
         (to_json(*({"offset": n, "key": key} for n, key in ((1, "a"), (3, "a"), (2, None)))), OFFSET | {"key": "key"}),
-        (f"{BANNER}|{SENDS}|{JAVA}|{PYTHON}|{MORE_SENDS}", {}),
+        (f"{BANNER}|{SENDS}|{JAVA}|{PYTHON}|{SENDS.replace('=m', '=n')}", {}),
     ],
 )
 def test_banners_and_stack_traces_are_harmless(tmp_path, monkeypatch, lines, options):

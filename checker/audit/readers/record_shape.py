@@ -3,7 +3,7 @@
 Such a *suspect* makes the audit incomplete until --other names a word of it. Each line is judged alone, so the answer
 is the same in one process, with --follow and on Spark. A line is suspect if it has a position or a message id. A number
 under another name counts as one if the line has two of these signs: the skeleton of a record, the wording of a record,
-and a number among or near the positions. A banner has at most one, or stands before the first record.
+and a number that is missing among the positions. A banner has at most one, or stands before the first record.
 """
 
 from __future__ import annotations
@@ -16,17 +16,17 @@ from itertools import islice
 from typing import NamedTuple
 
 from precede.checker.core.trace.values import printable
-from ..tables import DELIVER, KIND_NAMES, OTHER, SEND
+from ..tables import OTHER, SEND
 from .container_lines import CUT_SHORT
 from .failure_fields import holds_levels
-from .fields import LINE, STATEMENT_KIND, FieldLayout, Record, normalise_inner_name, normalise_name, to_string
+from .fields import LINE, FieldLayout, Record, normalise_inner_name, normalise_name, to_string
 from .records import STACK_TRACE, Entry, Skipped
 from .vocabulary import CONFIRMATIONS, MAX_SCANNED_LENGTH, MAX_WORD_LENGTH, PLAIN_WORDS, TEXT_VERBS, Vocabulary
 
 MAX_RECORDS = 200
 """The number of records from which a shape is learned. --follow keeps no more."""
 MAX_DISTANCE = 100
-"""How far below the lowest position a number is still near it. The record before it may be in another file."""
+"""How far beyond the sampled positions a number is still near them. Other records may be in another file."""
 MAX_QUOTED_LENGTH = 160
 _TOKEN = re.compile(
     r"""(?P<name>[^\W\d][\w.-]*+)(?=\\?["']?=|\\?["']:)|(?P<word>[^\W\d]\w*+(?>[-.]\w++)*+)"""
@@ -34,7 +34,7 @@ _TOKEN = re.compile(
 )
 """Matches the name of a field, a word, a number with any unit or plural noun, or an equals sign."""
 _FAILURE = re.compile(
-    r"(?i)\b(?:fail\w*|nack\w*|could ?n.?t|cannot|unable|timed? ?out|\w*exception|(?-i:[Ee]rror) \w+ing)\b"
+    r"(?i)(?<!after )\b(?:failed|nack\w*|could ?n.?t|cannot|unable|timed out|(?-i:[Ee]rror) \w+ing)\b"
 )
 
 
@@ -72,14 +72,16 @@ def _outline_text(text: str) -> _Outline:
         elif token["number"]:
             if name and words[-1:] == [name]:
                 names.append(words.pop())
-            if not token["unit"]:
+            if not token["unit"] or skeleton[-1:] == ["="]:
                 values.append((name, token["number"]))
             name = ""
         skeleton.append("0" if token["number"] else "w" if token.lastgroup else "=")
     return _Outline(re.sub("w+", "w", "".join(skeleton)), words, names, values)
 
 
-def _outline_record(record: Record) -> _Outline:
+def _outline(record: Record | Skipped) -> _Outline:
+    if isinstance(record, Skipped):
+        return _outline_text(record.text)
     if LINE in record:
         return _outline_text(record[LINE])
     fields = {name.lower(): to_string(value) for name, value in record.items() if not isinstance(value, dict | None)}
@@ -107,10 +109,12 @@ class RecordShape:
 
     words: Vocabulary
     key: str | None  # the field of --key, with --sequence
+    keys: set[str]  # its values
     labels: set[str]  # the normalised names of the position
     positions: set[str]
+    taken: set[str]  # those of the records that are no sends
     masks: set[str]  # those of the positions
-    near: range  # the whole numbers that a late record may have
+    span: range  # from the lowest whole number among them to the highest
     skeletons: set[str]
     wordings: set[frozenset[str]]  # the frequent words of each record; without --sequence, its process
     names: set[str]
@@ -121,34 +125,42 @@ class RecordShape:
 
     def examine(self, entry: Record | Skipped) -> tuple[str, str] | None:
         """Return the word that excludes a suspect ("" if none does), and its text. None for a harmless line."""
+        outline = _outline(entry)
         if isinstance(entry, dict):
-            outline = _outline_record(entry)
             text = entry.get(LINE) or to_string({name: one for name, one in entry.items() if name[:1] != "("})
-            is_suspect = self._has_lost_key(entry, outline) or self._has_likeness(outline)
+            is_suspect = self._has_lost_key(entry, outline)
         else:
-            outline, text = _outline_text(entry.text), entry.text
-            is_suspect = text == CUT_SHORT or bool(self._find_position(entry, outline)) or self._has_likeness(outline)
-        if not is_suspect or STACK_TRACE.match(text) or self._is_explained(outline, text):
+            text = entry.text
+            is_suspect = bool(text == CUT_SHORT or entry.position or self._find_position(outline))
+        if (
+            not (is_suspect or self._has_likeness(outline))
+            or STACK_TRACE.match(text)
+            or self._is_explained(outline, text)
+        ):
             return None
         word = next((word for word in outline.list_selectors() if word not in self.selectors), "")
         return None if word in self.steps else (word, printable(" ".join(text.split())[:MAX_QUOTED_LENGTH]))
 
-    def _find_position(self, entry: Skipped, outline: _Outline) -> str | None:
+    def _find_position(self, outline: _Outline) -> str:
         """Return the position that a line has under its usual name."""
         named = (value for name, value in outline.values if normalise_name(name) in self.labels)
-        return entry.position or next((value for value in named if _mask(value) in self.masks), None)
+        return next((value for value in named if _mask(value) in self.masks), "")
 
     def _has_lost_key(self, record: Record, outline: _Outline) -> bool:
-        """Return whether a record lacks its key, and differs from the others in more than that. A key may be null."""
+        """Return whether a record lacks its key, although that seems neither null nor beside the point."""
         if not self.key or normalise_inner_name(self.key) in map(normalise_inner_name, [*record, *outline.names]):
             return False
-        is_step = record.get(STATEMENT_KIND, KIND_NAMES[DELIVER]) != KIND_NAMES[DELIVER]
-        is_usual = self.names.issuperset(outline.names) and self._has_wording(outline)
-        return any(normalise_inner_name(name) in self.labels for name in record) and not (is_step or is_usual)
+        position = _find_value(record, (name for name in record if normalise_inner_name(name) in self.labels))
+        if self._has_wording(outline):
+            return bool(position) and not self.names.issuperset(outline.names)
+        is_missing = position.isdecimal() and int(position[:40]) in self.span and position not in self.taken
+        has_known_key = position and self.keys.intersection(one for _, one in outline.values)
+        return bool(has_known_key) or (is_missing and outline.form not in self.banners)
 
     def _has_wording(self, outline: _Outline) -> bool:
         own = {*outline.words, *outline.names}
-        return any(wording <= own and (wording or not outline.words) for wording in self.wordings)
+        lacks_prose = not (outline.words and self.words.sought)  # which is all that a record without words shows
+        return any(wording <= own for wording in self.wordings if wording or lacks_prose)
 
     def _has_likeness(self, outline: _Outline) -> bool:
         """Return whether a line has a value that may be a position or an id, although it lacks their name."""
@@ -158,16 +170,19 @@ class RecordShape:
             values = [(name, one) for name, one in values if name not in self.names]
             if values and has_skeleton and has_wording:
                 return True
-        elif any(re.search(r"#|[^\W\d].*0|0.*[^\W\d]", _mask(one)) for _, one in values):
+        elif any(re.search("[#0]", mask := _mask(one)) and mask.strip("0.") for _, one in values):
             return True  # unlike a number or a word, such an id is nothing else
         if outline.form in self.banners:
             return False
         if self.words.sought and any(normalise_name(name).endswith(tuple(self.labels)) for name, _ in values):
             return True
-        near = {one for _, one in values if one in self.positions or (one.isdecimal() and int(one[:40]) in self.near)}
-        if self.words.sought and not has_skeleton:  # a line that sums up, such as "Processed up to 7"
-            near -= self.positions
-        return bool(near) and (has_skeleton or has_wording)
+        above = MAX_DISTANCE if has_wording and self.words.sought else 0
+        span = range(max(1, self.span.start - MAX_DISTANCE), self.span.stop + above)
+        numbers = {one for _, one in values if one.isdecimal() and int(one[:40]) in span}
+        near = numbers | self.positions.intersection(one for _, one in values)
+        # Small counts equal some position by chance. Beside a partition, such a number may still be missing there.
+        has_streams = self.words.sought and has_skeleton and sum(one.isdecimal() for _, one in outline.values) > 1
+        return bool(near if has_streams else near - self.taken) and (has_skeleton or has_wording)
 
     def _is_explained(self, outline: _Outline, text: str) -> bool:
         """Return whether the user has excluded a line, or it reports a send, a confirmation or a failed attempt."""
@@ -189,10 +204,11 @@ class RecordShape:
         accompanied, errors, lagging, latest = defaultdict(set), set(), set(), ""
         for index, (position, entry) in enumerate(entries):
             latest = position or latest
-            if isinstance(entry, Skipped) and (suspect := self.examine(entry)):
-                word, own = suspect[0], self._find_position(entry, _outline_text(entry.text)) or ""
+            if not position and (suspect := self.examine(entry)):
+                (word, text), found = suspect, entry.position if isinstance(entry, Skipped) else None
+                own = found or self._find_position(_outline(entry))
                 accompanied[word] |= {own} & self.positions
-                if own in self.positions and "ERR" in entry.text:
+                if own in self.positions and "ERR" in text:
                     errors.add(word)
                 if own != latest and last.get(own, index) < index:
                     lagging.add(word)
@@ -208,13 +224,13 @@ def learn_shape(entries: Iterable[Entry], layout: FieldLayout, key: str | None) 
     records: list[tuple[str, Record, _Outline]] = []
     banners = set()
     for _, entry in entries:
-        position = _find_value(entry, fields) if isinstance(entry, dict) else ""
+        record = entry if isinstance(entry, dict) else {}
+        position = _find_value(record, fields) if not key or _find_value(record, layout.fields["key"]) else ""
         head.append((position, entry))
-        if isinstance(entry, dict) and position:
-            if not key or _find_value(entry, layout.fields["key"]):
-                records.append((position, entry, _outline_record(entry)))
+        if position:
+            records.append((position, record, _outline(entry)))
         elif not records:
-            banners.add((_outline_record(entry) if isinstance(entry, dict) else _outline_text(entry.text)).form)
+            banners.add(_outline(entry).form)
         if len(records) == MAX_RECORDS:
             break
     if not records:
@@ -223,19 +239,21 @@ def learn_shape(entries: Iterable[Entry], layout: FieldLayout, key: str | None) 
     labels = set.intersection(*({name for name, one in own.values if one == at} for at, _, own in records))
     labels = {*map(normalise_inner_name, (*labels, *layout.words.sought[:1], *layout.words.aliases))} - {""}
     numbers = [int(position[:40]) for position in positions if position.isdecimal()] or [0]
-    highest = max(numbers) if len(head) < MAX_RECORDS else 10**40
     counts = Counter(word for outline in outlines for word in set(outline.words))
     frequent = {word for word, count in counts.items() if count >= max(len(records) / 4, min(2, len(records)))}
     wordings = {frozenset(frequent.intersection(outline.words)) for outline in outlines}
     if not layout.has_sequence:
-        wordings = {frozenset([_find_value(one, layout.fields.get("process", ())).lower()]) for _, one, _ in records}
+        processes = (_find_value(one, layout.fields.get("process", ())) for _, one, _ in records)
+        wordings = {frozenset(process.lower().split()) for process in processes}
     shape = RecordShape(
         layout.words,
         key,
+        {_find_value(one, layout.fields["key"]) for _, one, _ in records if key},
         labels,
         positions,
+        taken={at for at, one, _ in records if layout.words.kind(_find_value(one, layout.fields["kind"])) != SEND},
         masks={_mask(position) for position in positions},
-        near=range(max(1, min(numbers) - MAX_DISTANCE), highest + 1),
+        span=range(min(numbers), max(numbers) + 1),
         skeletons={outline.skeleton for outline in outlines},
         wordings=wordings,
         names={name for outline in outlines for name in outline.names},
