@@ -99,11 +99,10 @@ def analyse_symmetry(model: str) -> dict[str, Any]:
 
 
 def generate_tla(model: str) -> dict[str, Any]:
-    """Return the module and the configuration that `precede tlc --write-spec` writes, or its refusal."""
-    shutil.rmtree("spec", ignore_errors=True)
-    exit_code, output = run_quietly(["tlc", model, "--sends", "2", "--write-spec", "spec"])
-    files = [file for config in Path("spec").glob("*.cfg") for file in (config.with_suffix(".tla"), config)]
-    return {"exit code": exit_code, "text": "\n".join(map(Path.read_text, files)) or " ".join(output.split())}
+    """Return the text of the module that `precede tlc` generates, without starting Java."""
+    from precede.checker.tlc.cross_check.specification import generate_modules
+
+    return {"text": "\n".join(generate_modules(build_problem(model, 3, 2)).values())}
 
 
 def list_flags(command: click.Command) -> dict[str, Any]:
