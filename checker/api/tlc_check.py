@@ -16,7 +16,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from contextlib import suppress
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, TypedDict, Unpack, overload
 
@@ -25,6 +25,7 @@ from precede.checker.core.claims import refuse_paper
 from precede.checker.core.limits import Limits
 from precede.checker.core.problem import Problem
 from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions, Property
+from precede.checker.core.properties import add_integrity
 from precede.checker.core.trace.values import printable
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import SpecificationError, UsageError
@@ -432,7 +433,7 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
         run = cross_check.TlcRun(
             problem, specification, options.threads, formulas, options.symmetry, options.coverage, walks,
             options.time_limit, options.memory_limit, display.show_counts if display else progress, options.jar,
-            display, started,
+            display, started, adds_integrity=not options.properties,
         )  # fmt: skip
         if options.write_spec is not None:
             return cross_check.compare_and_write(run, Path(options.write_spec))
@@ -459,6 +460,8 @@ def _run_default_check(options: TlcOptions, problem: Problem, progress: Progress
     default = find_default_bounds(problem)
     if default.processes <= problem.bounds.processes and default.sends <= problem.bounds.sends:
         return None
+    if not options.properties:
+        problem = replace(problem, properties=add_integrity(problem.properties, problem.calls.model))
     outcome = check_briefly(problem, default, Limits(seconds=options.time_limit), progress)
     raise_if_interrupted(outcome.result.stopped)
     return outcome

@@ -37,6 +37,15 @@ class Limited(Model):
 
 @needs_java
 @pytest.mark.external
+def test_a_second_delivery_is_a_violation_although_both_reach_the_same_states():
+    result = precede.tlc(CASES / "doubled.py", sends=1)
+    assert result.exit_code == 12 and str(result).startswith("violated: Integrity")
+    asked = precede.tlc(CASES / "doubled.py", sends=1, property="Integrity")
+    assert asked.exit_code == 12 and asked.agree
+
+
+@needs_java
+@pytest.mark.external
 @pytest.mark.parametrize(
     "model", ["jang", *(pytest.param(one, marks=pytest.mark.release_only) for one in ("ks", "gk"))]
 )

@@ -15,7 +15,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.result import Result
+from precede.checker.core.property_records import INTEGRITY, Incidental
+from precede.checker.core.result import PropertyResult, Result
 from precede.checker.render.report import explain_incomplete
 from precede.checker.search.explicit.decoding import FullState
 from precede.checker.support.errors import EnvironmentProblem
@@ -91,6 +92,7 @@ def compare_results(result: Result, tlc: TlcResult) -> tuple[ComparisonRow, ...]
         shortest, names = _shortest_violations(result)
         name = tlc.violated_property
         comparable = both_violated and tlc.trace_length is not None and tlc.is_shortest and result.search == "bfs"
+        comparable &= INTEGRITY.name not in (name, *names)  # TLC's run ends as soon as a second delivery is possible
         same_property = name in names if comparable else None
         rows.append(ComparisonRow("violated first", ", ".join(names) or None, name, same_property))
         rows.append(_build_row("trace length", shortest, tlc.trace_length, same_property is not None))
@@ -119,9 +121,14 @@ def _build_row(quantity: str, ours: str | int | None, tlc: str | int | None, com
     return ComparisonRow(quantity, ours, tlc, ours == tlc if comparable else None)
 
 
+def list_shared_violations(result: Result) -> list[PropertyResult]:
+    """Return precede's violations of the properties that TLC checks too."""
+    return [p for p in result.properties if p.verdict == Verdict.VIOLATED and not isinstance(p.name, Incidental)]
+
+
 def _shortest_violations(result: Result) -> tuple[int | None, list[str]]:
     """Return the length of the shortest counterexample, and the properties that have one of that length."""
-    lengths = {p.name: p.trace_length for p in result.properties if p.trace_length is not None}
+    lengths = {p.name: p.trace_length for p in list_shared_violations(result) if p.trace_length is not None}
     shortest = min(lengths.values(), default=None)
     return shortest, [name for name, length in lengths.items() if length == shortest]
 

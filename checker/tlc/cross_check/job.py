@@ -26,11 +26,13 @@ from rich.text import Text
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import STATE_SEARCH, Problem
+from precede.checker.core.properties import add_integrity
 from precede.checker.core.result import Result, SendEvent
 from precede.checker.render.report import fit_lines, warning_lines
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits, iter_full_states
 from precede.checker.search.explicit.enumeration import collect_packets
+from precede.checker.search.outcome import CheckOutcome
 from precede.checker.support.errors import EnvironmentProblem, ModelError, SpecificationError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import select_jar
@@ -53,6 +55,7 @@ from .comparison import (
     compare_results,
     compare_states,
     iter_permutations,
+    list_shared_violations,
     read_dump,
 )
 from .configuration import PROPERTY_OF, select_invariants
@@ -117,6 +120,8 @@ class TlcRun:
     started: float = field(default_factory=time.monotonic, repr=False)
     is_short: bool = False
     """Whether TLC is expected to end within seconds."""
+    adds_integrity: bool = False
+    """Whether precede checks Integrity too, as `precede check` does by default. TLC is not asked for it."""
 
     @property
     def seconds_left(self) -> float | None:
@@ -195,6 +200,8 @@ class TlcRun:
         """Let precede check the same: the problem's properties, and its counterpart of each temporal formula."""
         problem, limits = self.problem, Limits(states=states, seconds=self.seconds_left)
         properties = tuple(dict.fromkeys([*problem.properties, *(PROPERTY_OF[name] for name in self.temporal)]))
+        if self.adds_integrity:
+            properties = add_integrity(properties, problem.calls.model)
         self.begin("precede")
         ours = model_check(
             replace(problem, properties=properties, search=STATE_SEARCH, limits=limits), self.on_progress
@@ -302,10 +309,16 @@ def _search_with_both(run: TlcRun, small: _SmallBounds, compares_states: bool, d
         ours = replace(ours, stopped=small.stopped) if is_interrupt(small.stopped) else run.search_with_precede()
     if stopped := INTERRUPTED if is_interrupt(ours.stopped) else small.stopped:
         return ours, run.skip(stopped)
+    if _violates_only_integrity(ours):
+        return ours, run.skip("precede alone checks Integrity")
     try:
         return ours, _check_whole_bound(run, small, ours, compares_states, dump)
     except KeyboardInterrupt:  # while Java was not running
         return ours, run.skip(INTERRUPTED)
+
+
+def _violates_only_integrity(ours: Result) -> bool:
+    return ours.verdict == Verdict.VIOLATED and not list_shared_violations(ours)
 
 
 def _check_whole_bound(run: TlcRun, small: _SmallBounds, ours: Result, compares_states: bool, dump: Path) -> TlcResult:
@@ -331,6 +344,10 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
     with temporary_folder() as folder:
         dump = Path(folder, "states.dump")
         ours, tlc = _search_with_both(run, small, compares_states, dump)
+        if _violates_only_integrity(ours):
+            refutation = CheckOutcome(problem, ours, verbose=False)
+            lines: list[Text | str] = [*refutation.lines(), f"\nTLC was not run: {tlc.stopped}"]
+            return CrossCheck(run.specification, lines, refutation=refutation)
         sets, left_out = _compare_last(run, small, ours, tlc, dump, compares_states)
     sets = sets or small.largest
     # A generated module says in a comment if it may merge states that Python tells apart. Then the counts may differ.
@@ -349,7 +366,7 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
     shown = sets
     if sets and difference:
         shown = replace(sets, examples_ours=(), examples_tlc=(), run_ours=None, run_tlc=None)
-    lines: list[Text | str] = [*format_comparison(ours, tlc, shown), *fit_lines(warning_lines(ours.warnings))]
+    lines = [*format_comparison(ours, tlc, shown), *fit_lines(warning_lines(ours.warnings))]
     if is_coarser and ours.complete and tlc.complete and (ours.distinct_states or 0) > (tlc.distinct_states or 0):
         lines.append("\nprecede counts more states: the order of a dict, and shared objects, do not exist in TLA+")
     if left_out:

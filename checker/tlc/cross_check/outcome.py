@@ -55,7 +55,7 @@ class CrossCheck(JobResult):
     - *compared*: both have searched, unless Ctrl-C or a limit came first (`tlc` and `precede`);
     - *simulated*: TLC took random walks (`tlc`);
     - *written*: the specification was only written to files (`written`);
-    - *refuted*: no module could be generated, but `precede check` finds a violation (`refutation`).
+    - *refuted*: precede finds a violation, and TLC has no module, or is not asked for that property (`refutation`).
     """
 
     specification: Specification
