@@ -90,6 +90,12 @@ class TestErrors:
         edit("Primed.tla", "round < 2", """last' # "start\"""")
         assert precede.tlc("Primed.tla").failure.name.startswith("last' is read before it has a value")
 
+    def test_a_missing_unchanged_is_blamed_on_the_action_that_lacks_it(self):
+        _, message, place = precede.tlc("Forgot.tla").failure
+        assert place == "Forgot.tla:5" and message.startswith("Drop gives done' no value; to keep it, add UNCHANGED")
+        edit("Forgot.tla", "Drop(j) == jobs' = jobs \\ {j}", "Drop(j) == jobs' = jobs \\ {j} /\\ UNCHANGED done")
+        assert precede.tlc("Forgot.tla", deadlock=False, invariant="done # {3}").holds
+
     def test_the_union_of_a_set_and_a_record(self):
         result = precede.tlc("Merge.tla")
         assert str(result).startswith("error: Merge.tla:6: this takes the union of a set and a record")

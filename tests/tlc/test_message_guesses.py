@@ -41,7 +41,11 @@ def queues(b: str = "", c: str = "", name: str = "inbox") -> str:
 
 RELAYED = [f"net = {{}}; {three(0, 0, 0)}", f"net = {{{HI}}}; {three(1, 0, 0)}", f"net = {{}}; {three(1, 1, 0)}"]
 HI_TO_C, HI_TO_BOTH = "[from |-> a, to |-> c, typ |-> hi]", "[from |-> a, dests |-> {b, c}, typ |-> hi]"
+PACKET = "[dst |-> b, msg |-> [src |-> a, val |-> 7]]"
 RUNS = {
+    "a packet whose message names the sender": (
+        [f"net = {{}}; {counts(0, 0)}", f"net = {{{PACKET}}}; {counts(1, 0)}", f"net = {{}}; {counts(1, 1)}"],
+        "Send Recv", ["a sends 7 to b", "b receives 7"]),
     "a message that is forwarded in a later step": (
         [*RELAYED, f"net = {{{HI_TO_C}}}; {three(1, 2, 0)}"], "Send Recv Relay",
         ["a sends hi to b", "b receives hi", "b sends hi to c"]),

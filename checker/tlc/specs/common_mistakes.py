@@ -8,8 +8,11 @@ from precede.checker.support.progress import join_with_and
 from ..common.output import TlcOutput
 from ..traces.tla_trace import STACK_ENTRY
 from .checked_formulas import BEHAVIOUR, CheckedFormulas
+from .syntax_tree import CONJUNCTIONS, DEFINITION, DISJUNCTIONS, EXISTS, Level, Node
+from .value_flow import ValueFlow
 
 UNDEFINED = re.compile(r"In evaluation, the identifier (\w+) is either undefined or not an operator")
+UNASSIGNED = re.compile(r"Successor state is not completely specified .* not (?:assigned|defined): (\w+)")
 UNION = re.compile(r"Attempted to enumerate S \\cup T when S: (.*) and T: (.*) are not both enumerable")
 KINDS = {
     "a record": re.compile(r"\[\w+ \|->"),
@@ -23,12 +26,16 @@ NO_SETS = ("$RcdConstructor", "$Tuple", "$FcnConstructor", "$Except", "StringNod
 """The expressions whose value is never a set."""
 SETS = ("$SetEnumerate", "$SetOfAll", "$SubsetOf", "$SetOfRcds")
 """Those whose value always is one."""
+BRANCHES = ("", *DISJUNCTIONS, EXISTS, "$IfThenElse", "$Case", "$Pair")
+"""The operators of which each operand that is an action may make a step alone; "" stands for a call or a LET."""
 
 
 def explain_mistake(output: TlcOutput, formulas: CheckedFormulas, message: str, place: str) -> tuple[str, str]:
     """Return a better `message` and `place` for TLC's first error, or else the same."""
     if (undefined := UNDEFINED.match(message)) and undefined[1] in formulas.tree.variables:
         return _explain_undefined(undefined[1], output, formulas) or message, place
+    if unassigned := UNASSIGNED.search(message):
+        return _explain_unassigned(unassigned[1], formulas, message, place)
     if union := UNION.match(message):
         kinds = [next((kind for kind in KINDS if KINDS[kind].match(value)), "a set") for value in union.groups()]
         if kinds != ["a set", "a set"]:  # else one of them is infinite, as TLC says
@@ -52,6 +59,44 @@ def _explain_undefined(variable: str, output: TlcOutput, formulas: CheckedFormul
         return f"the initial predicate has a primed variable: write {variable} in place of {variable}'"
     name = f"{variable}'" if is_primed else variable
     return f"{name} is read before it has a value; TLC takes conjuncts in their order, and needs `{name} = ...` first"
+
+
+def _explain_unassigned(variable: str, formulas: CheckedFormulas, message: str, place: str) -> tuple[str, str]:
+    """Name the alternatives of the next-state action that never mention the next value of a variable."""
+    flow = ValueFlow(formulas, formulas.checked)
+
+    def assigns(action: Node) -> bool:
+        primed = [node for node in formulas.walk([action]) if node.builtin in ("'", "UNCHANGED")]
+        return variable in formulas.list_variables(*primed, expand=flow.expand)
+
+    def split(action: Node) -> list[Node]:
+        """Return the parts of an action of which each must give the variable a value."""
+        parts = [part for part in formulas.expand(action) if part.level is Level.ACTION] if assigns(action) else []
+        if action.builtin not in CONJUNCTIONS:
+            return parts if action.builtin in BRANCHES else []
+        assigning = list(filter(assigns, parts))
+        return assigning if len(assigning) == 1 else []
+
+    conjuncts = formulas.list_conjuncts(formulas.roots("SPECIFICATION"))
+    steps = [node.operands[0] for node in conjuncts if node.builtin == "[]"]
+    roots = [*formulas.roots("NEXT"), *(step.operands[0] for step in steps if step.builtin == "$SquareAct")]
+    lacking = [node for node in formulas.walk(roots, split) if not assigns(node)]
+    names = {node: _name_action(node, formulas) for node in lacking}
+    if not lacking or any(f"by action {name} " in message for name, _ in names.values()):
+        return message, place
+    (name, first), *others = dict.fromkeys(names.values())
+    also = f" (nor does {join_with_and([f'{other} at {at}' for other, at in others])})" if others else ""
+    return f"{name} gives {variable}' no value{also}; to keep it, add UNCHANGED {variable}", first
+
+
+def _name_action(action: Node, formulas: CheckedFormulas) -> tuple[str, str]:
+    """Return the name and the place of the definition that an action applies, looking through its quantifiers."""
+    while action.builtin == EXISTS:
+        action = action.operands[0]
+    symbol = formulas.symbol_of(action)
+    if symbol is None or symbol.tag != DEFINITION:
+        return "this alternative", formulas.locate(action)
+    return symbol.name, formulas.locate(symbol.body.skip_instances())
 
 
 def _locate_unions(formulas: CheckedFormulas) -> list[str]:

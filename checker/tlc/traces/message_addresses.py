@@ -103,9 +103,11 @@ def _name_end(end: Value | None) -> str | None:
 def _guess_fields(member: Value) -> tuple[FieldPath | None, FieldPath | None]:
     """Return the paths of the sender and the receiver, from the outermost record that has either.
 
+    A packet that names only its receiver may have the sender in its message, as in `[dst |-> b, msg |-> [src |-> a]]`.
     A nested record counts only if it is the sole one with an address, so that the payload is not taken for a header.
     """
     level: list[tuple[FieldPath, Value]] = [((), member)]
+    outer_receiver = None
     for _ in range(MAX_NESTING):
         found = []
         for path, record in level:
@@ -113,12 +115,16 @@ def _guess_fields(member: Value) -> tuple[FieldPath | None, FieldPath | None]:
             sender, receiver = find_field(names, SENDER_FIELDS), find_field(names, RECEIVER_FIELDS)
             if sender or receiver:
                 found.append(((*path, sender) if sender else None, (*path, receiver) if receiver else None))
-        if found:
-            return found[0] if len(found) == 1 else (None, None)
+        if len(found) > 1:
+            break
+        for sender_path, receiver_path in found:
+            outer_receiver = outer_receiver or receiver_path
+            if sender_path:
+                return sender_path, outer_receiver
         level = [
             ((*path, str(key)), part) for path, value in level for key, part in list_pairs(value) if is_record(part)
         ]
-    return None, None
+    return None, outer_receiver
 
 
 def _select_field(value: Value, path: FieldPath) -> Value | None:
