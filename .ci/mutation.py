@@ -64,7 +64,7 @@ TARGETS = {
         "common/output", "specs/cached_arguments", "specs/checked_formulas", "specs/known_defects",
         "specs/machine_closure", "specs/nondeterminism", "specs/property_parts", "specs/reductions",
         "specs/spec_evidence", "specs/spec_recheck", "specs/spec_result", "specs/spec_runner",
-        "specs/defect_triggers", "specs/value_flow",
+        "specs/defect_triggers", "specs/value_flow", "specs/spec_session", "specs/second_searches",
     ],
 }  # fmt: skip
 """The modules to mutate in each folder of checker/. Its tests are in the folder of the same name in tests/."""

@@ -29,6 +29,8 @@ class Answer:
     is_shortest: bool = False
     trace: Any = None
     stopped: str | None = None
+    is_doubted: bool = False
+    """Whether the search has found a run, which `stopped` calls into doubt."""
 
     @property
     def word(self) -> Literal["possible", "never", "incomplete"]:
@@ -50,6 +52,8 @@ class Answer:
             return f"possible: {self.name}; {run} has {counted(self.steps, 'step')}; in {self.runs}"
         if self.runs is None:
             return f"incomplete: {self.stopped}; no run was searched for {self.name}"
+        if self.is_doubted:
+            return f"incomplete: {self.name} may be true in {self.runs}: {self.stopped}"
         if self.stopped:
             return f"incomplete: {self.stopped}; {self.name} was not true so far in {self.runs}"
         return f"never within this bound: {self.name} is true in none of the {self.runs}"

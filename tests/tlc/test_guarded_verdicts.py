@@ -14,7 +14,7 @@ import precede
 from precede.checker.cli import run
 from precede.checker.support.java import find_java, select_jar
 from precede.checker.tlc.common.plain_output import parse_saved_output
-from precede.checker.tlc.specs import spec_runner
+from precede.checker.tlc.specs import spec_tools
 from tests.common.support.tla_runs import needs_java
 
 CASES = Path(__file__).parents[1] / "cases" / "tla"
@@ -227,15 +227,15 @@ P == <>[](DOMAIN x = {"b"})"""
 @pytest.mark.parametrize(
     ("step", "goal", "code", "note"),
     [
-        ("(x + 1) % 4", 3, 0, "second search without the VIEW"),
-        ("(x + 1) % 4", 7, 13, "second search without the VIEW"),
+        ("(x + 1) % 4", 3, 0, "second search without VIEW"),
+        ("(x + 1) % 4", 7, 13, "second search without VIEW"),
         ("x + 1", -1, 3, "a search without the VIEW did not finish"),
     ],
 )
 def test_a_cycle_among_the_states_of_a_view_is_checked_again(step, goal, code, note, tmp_path, monkeypatch):
     if "did not finish" in note:
-        monkeypatch.setattr(spec_runner, "MIN_RECHECK_SECONDS", 3)
-        monkeypatch.setattr(spec_runner, "RECHECK_FACTOR", 0)
+        monkeypatch.setattr(spec_tools, "MIN_RECHECK_SECONDS", 3)
+        monkeypatch.setattr(spec_tools, "RECHECK_FACTOR", 0)
     body = f"N == x' = {step}\nS == x = 0 /\\ [][N]_x /\\ WF_x(N)\nParity == x % 2\nP == <>(x = {goal})"
     result = check_module(tmp_path, body, "SPECIFICATION S PROPERTY P VIEW Parity")
     assert result.exit_code == code and note in " ".join(str(result).split()), result

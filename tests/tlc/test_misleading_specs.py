@@ -5,8 +5,10 @@ They use the selected TLC, so TLA2TOOLS_JAR runs them with a current one.
 
 from __future__ import annotations
 
+import re
 import shlex
 import zipfile
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -15,10 +17,15 @@ import precede
 from precede.checker.cli import run
 from precede.checker.support.errors import ConfigurationError, SpecificationError
 from precede.checker.support.java import LATEST_FIX, Jar, select_jar
-from precede.checker.tlc.specs import spec_runner
-from precede.checker.tlc.specs.known_defects import DEFECTS, NOT_FIXED
+from precede.checker.tlc.common.config_file import ConfigFile
+from precede.checker.tlc.common.output import TlcOutput
+from precede.checker.tlc.specs import spec_tools
+from precede.checker.tlc.specs.checked_formulas import CheckedFormulas
+from precede.checker.tlc.specs.known_defects import DEFECTS, NOT_FIXED, find_defects
 from precede.checker.tlc.specs.pluscal_names import require_clear_names
-from precede.checker.tlc.specs.workspace import Module
+from precede.checker.tlc.specs.spec_setup import SpecRun
+from precede.checker.tlc.specs.syntax_tree import parse_module
+from precede.checker.tlc.specs.workspace import Module, Workspace
 from tests.common.support.java import needs_java
 
 CASES = Path(__file__).parents[1] / "cases" / "tla" / "misleading"
@@ -65,8 +72,8 @@ def folder(monkeypatch):
 @pytest.fixture
 def impatient(monkeypatch):
     """Give a second search up after three seconds."""
-    monkeypatch.setattr(spec_runner, "MIN_RECHECK_SECONDS", 3)
-    monkeypatch.setattr(spec_runner, "RECHECK_FACTOR", 0)
+    monkeypatch.setattr(spec_tools, "MIN_RECHECK_SECONDS", 3)
+    monkeypatch.setattr(spec_tools, "RECHECK_FACTOR", 0)
 
 
 @needs_java
@@ -151,6 +158,67 @@ def test_an_invariant_that_only_the_edited_algorithm_defines_is_checked(tmp_path
     assert precede.tlc(tmp_path / "Mended.tla", invariant="Low").holds
 
 
+@needs_java
+@pytest.mark.external
+def test_each_variation_of_a_wrong_value_is_found_and_repaired(tmp_path):
+    issues = {"Clash": 362, "Edit": 1145, "Printed": 726, "Enabled": 725, "Sets": 1407, "Windows": 1432}
+    names = re.findall(rf"^((?:{'|'.join(issues)})\w+) ==", Path("Variations.tla").read_text(), re.MULTILINE)
+    assert precede.tlc("Variations.tla", invariant=names).holds
+    # Alone too, since the rewriting for one may have repaired another.
+    run = SpecRun(spec=Path("Variations.tla"), jar=Jar(Path("of unknown age")))
+    workspace = Workspace(run.spec, (), tmp_path)
+    tree = parse_module(spec_tools.Tools(replace(run, jar=select_jar())), workspace, "Variations")
+    for name in names:
+        formulas = CheckedFormulas(tree, ConfigFile(f"INIT Init NEXT Next INVARIANT {name}"), workspace.locate)
+        found = {one.defect.issue for one in find_defects(run.jar, workspace, formulas, TlcOutput())}
+        assert issues[re.match("[A-Z][a-z]+", name)[0]] in found, name
+
+
+RUNS = {
+    "INIT Init NEXT Count ACTION_CONSTRAINT NextIsShallow INVARIANT AtMostThree": 0,
+    "INIT Init NEXT Count CONSTRAINT Small INVARIANT IsLevel": 3,
+    "INIT Init NEXT Count CONSTRAINT Small PROPERTY AlwaysLevel": 3,
+    "SPECIFICATION Cycling PROPERTY NoneFaulty": 0,
+    "SPECIFICATION Cycling PROPERTY Watched": 0,
+    "SPECIFICATION Cycling PROPERTY SwitchedOff CONSTANT IsOne = FALSE": 0,
+    "SPECIFICATION Cycling PROPERTY AllRecover": 0,
+    "SPECIFICATION Avoiding INVARIANT Small": 3,
+    "SPECIFICATION Optional INVARIANT Small": 3,
+    "SPECIFICATION Avoiding PROPERTY ReachesNine": 13,
+    "SPECIFICATION Assuming INVARIANT Small": 12,
+    "SPECIFICATION Spelled PROPERTY ReachesNine": (3, 75),
+    "INIT Init NEXT Kept INVARIANT Small": 0,
+    "INIT Through NEXT Assigned INVARIANT Small": 0,
+    "INIT Chosen NEXT Kept INVARIANT NotTwo": 12,
+    "INIT Init NEXT Kept INVARIANT CanPick": 0,
+    "INIT Drawn NEXT Kept INVARIANT IsDrawn": 3,
+    "INIT Init NEXT Hidden VIEW Parity INVARIANT NotNine": 12,
+    "INIT Init NEXT Hidden VIEW Parity INVARIANT NotNine CONSTANT Edited = 8": 0,
+    "SPECIFICATION Avoiding VIEW Parity INVARIANT AtMostThree": 3,
+}
+"""Configurations of Runs.tla with their exit codes; of two, the first is that with the bundled TLC."""
+
+
+@needs_java
+@pytest.mark.external
+@pytest.mark.parametrize(
+    "config", [one if one.endswith("NotNine") else pytest.param(one, marks=pytest.mark.release_only) for one in RUNS]
+)
+def test_a_variation_of_a_defect_in_the_search_gets_the_right_verdict(config, tmp_path):
+    (tmp_path / "Runs.cfg").write_text(config)
+    result = precede.tlc("Runs.tla", config=tmp_path / "Runs.cfg", deadlock=False, messages="none")
+    codes = RUNS[config]
+    assert result.exit_code == (codes if isinstance(codes, int) else codes[not select_jar().is_old]), result
+    assert "TLC reports a violation (invariant IsLevel)" not in str(result.stopped)
+
+
+@needs_java
+@pytest.mark.external
+def test_a_doubtful_example_is_not_called_absent():
+    text = " ".join(str(precede.tlc("Runs.tla", config="Avoiding.cfg", possible="x = 4")).split())
+    assert "incomplete: x = 4 may be true in runs of Runs.tla with Avoiding.cfg: TLC reports such a run, but" in text
+
+
 def write_jar(file: Path, built: str, *classes: str) -> Jar:
     with zipfile.ZipFile(file, "w") as archive:
         archive.writestr("META-INF/MANIFEST.MF", f"Implementation-Version: 2.0 {built}\n")
@@ -162,8 +230,8 @@ def write_jar(file: Path, built: str, *classes: str) -> Jar:
 def test_a_late_build_of_the_stable_branch_has_the_old_defects(tmp_path):
     stable = write_jar(tmp_path / "stable.jar", "2024-08-05", "tool/impl/Tool")
     current = write_jar(tmp_path / "current.jar", "2026-04-29", "tool/impl/Tool", "module/TLCGetSet")
-    assert {615, 726, 1302} <= {defect.issue for defect in DEFECTS if defect.affects(stable)}
-    assert {defect.issue for defect in DEFECTS if defect.affects(current)} == {648, 1407, 1432, 819}
+    assert {615, 726, 1145} <= {defect.issue for defect in DEFECTS if defect.affects(stable)}
+    assert {defect.issue for defect in DEFECTS if defect.affects(current)} == {525, 648, 725, 1407, 1432, 819}
     assert max(defect.fixed for defect in DEFECTS if defect.fixed != NOT_FIXED) == LATEST_FIX
 
 

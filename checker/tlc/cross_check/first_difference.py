@@ -145,7 +145,8 @@ def explain_lone_step(
 ) -> FirstDifference:
     """Describe a step of TLC from the last of `states` to a `target` that the Python model has not `reached`."""
     theirs = _Step(states[-1], "", target)
-    ours = [step for after in reached if (step := _Step(states[-1], "", after)).has_event_of(theirs)]
+    steps = [_Step(states[-1], "", after) for after in reached]
+    ours = [step for step in steps if step.has_event_of(theirs)]
     ours.sort(key=lambda step: len(list_differences(step.after, target)))
     return _explain(calls, bounds, states, ours, [theirs])._replace(action=None)
 

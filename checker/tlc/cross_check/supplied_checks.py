@@ -17,13 +17,12 @@ from ..common.config_file import ConfigFile
 from ..common.output import TlcOutput
 from ..common.process import PARSE_ERROR, TlcProcess
 from ..specs import spec_errors
-from ..specs.checked_formulas import CheckedFormulas
+from ..specs.checked_formulas import parse_formulas
 from ..specs.known_defects import find_defects
 from ..specs.nondeterminism import explain_nondeterminism
 from ..specs.spec_failure import describe_error, locate_assertion
 from ..specs.spec_setup import SpecRun
 from ..specs.spec_tools import Tools
-from ..specs.syntax_tree import parse_module
 from ..specs.workspace import Workspace
 from .configuration import write_specification
 from .result import Findings
@@ -46,10 +45,9 @@ def examine_module(model: str, config: str, jar: Jar) -> Findings:
     `config` is the text of TLC's configuration, which says which formulas were checked.
     """
     with _open_workspace(model, config, jar) as (tools, workspace):
-        tree = parse_module(tools, workspace, workspace.root)
-        if tree is None:
+        formulas = parse_formulas(tools, workspace, ConfigFile(config), lambda module, line: f"{module}.tla:{line}")
+        if formulas is None:
             return Findings("its parser did not export the formulas, so it is unknown what was checked")
-        formulas = CheckedFormulas(tree, ConfigFile(config), lambda module, line: f"{module}.tla:{line}")
         caveats = tuple(occurrence.describe() for occurrence in find_defects(jar, workspace, formulas, TlcOutput()))
         return Findings(tools.stopped or explain_nondeterminism(formulas), caveats)
 
@@ -63,11 +61,6 @@ def explain_module_error(model: str, file: Path, jar: Jar, config: str, process:
         own.modules = {name: module for name, module in own.modules.items() if name in CUSTOM_SOURCES}
         for name, module in own.modules.items():
             module.path = file if name == own.root else file.with_name(f"{name}.tla")
-
-        def parse() -> CheckedFormulas | None:
-            tree = parse_module(tools, whole, whole.root)
-            return None if tree is None else CheckedFormulas(tree, ConfigFile(config), own.locate)
-
         if process.exit_status.code == PARSE_ERROR:
             return spec_errors.explain_parse_error(output.free_text, own, jar, has_libraries=False)
         if output.kind == "assertion":
@@ -76,5 +69,5 @@ def explain_module_error(model: str, file: Path, jar: Jar, config: str, process:
             return None
         if output.codes & spec_errors.CONFIGURATION_CODES:  # precede has written the configuration
             return f"{file}: {spec_errors.clean_error(output.errors[0], own)}"
-        failure = describe_error(output, own, jar, parse)
+        failure = describe_error(output, own, jar, lambda: parse_formulas(tools, whole, ConfigFile(config), own.locate))
         return f"{failure.location}: {failure.name}"

@@ -1,9 +1,9 @@
 """Checks any TLA+ specification with TLC, and makes sure that TLC's answer supports the verdict.
 
-- The check: `spec_runner` leads from `workspace`, `pluscal` and `spec_setup` through `spec_tools` to `spec_failure`,
-  `spec_errors`, `missing_constants` and `spec_result`. `spec_progress` shows how far it has come, and `tlc_options`
-  reads the options of TLC itself. `side_effects` lets only the first search write files. With `drop_in`, that search is
-  the user's own.
+- The check: a `spec_session` leads from `workspace`, `pluscal` and `spec_setup` through `spec_tools` to `spec_failure`,
+  `spec_errors`, `missing_constants` and `spec_result`. `spec_runner` decides the verdict, with `second_searches`.
+  `spec_progress` shows how far it has come, and `tlc_options` reads the options of TLC itself. `side_effects` lets only
+  the first search write files. With `drop_in`, that search is the user's own.
 - Before a violation is reported, `spec_recheck` confirms it.
 - Before "holds" is reported, `spec_evidence` and `property_parts` find out whether each formula was evaluated at all,
   and `nondeterminism`, `reductions` and `known_defects` (with `defect_triggers` and `cached_arguments`) look for

@@ -56,5 +56,5 @@ def _list_lazy_arguments(formulas: CheckedFormulas, node: Node) -> list[Node]:
     callee = formulas.symbol_of(node)
     if callee is None:
         substitutions = node.iterfind("substs/Subst")
-        return [value for declared, value in substitutions if not declared.target.is_variable]
+        return [value for declared, value in substitutions if not (declared.target.is_variable and value.level)]
     return [] if callee.tag == "BuiltInKind" or formulas.origin(node)[0] in STANDARD_MODULES else node.operands

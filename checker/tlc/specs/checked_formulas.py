@@ -16,7 +16,9 @@ from functools import cached_property
 
 from ..common.config_file import ConfigFile
 from .flow_graph import iter_reachable
-from .syntax_tree import CONJUNCTIONS, DEFINITION, Level, Node, Span, SyntaxTree
+from .spec_tools import Tools
+from .syntax_tree import CONJUNCTIONS, DEFINITION, Level, Node, Span, SyntaxTree, parse_module
+from .workspace import Workspace
 
 BEHAVIOUR = ("SPECIFICATION", "INIT", "NEXT")
 PROPERTIES = ("INVARIANT", "PROPERTY", "_POSSIBLE")
@@ -163,6 +165,14 @@ class CheckedFormulas:
     def locate(self, node: Node) -> str:
         """Return the place of a node in the user's files."""
         return self._locate(node.span.module, node.span.line)
+
+
+def parse_formulas(
+    tools: Tools, workspace: Workspace, config: ConfigFile, locate: Callable[[str, int], str]
+) -> CheckedFormulas | None:
+    """Parse the root module of a workspace; None if SANY exports no tree. Raises as `Tools.run_tool` does."""
+    tree = parse_module(tools, workspace, workspace.root)
+    return None if tree is None else CheckedFormulas(tree, config, locate)
 
 
 def origin_of(definition: Node) -> tuple[str, str]:

@@ -13,18 +13,18 @@ from functools import cached_property
 from typing import NamedTuple
 
 from .cached_arguments import find_stale_argument
-from .checked_formulas import BEHAVIOUR, PROPERTIES, STANDARD_MODULES, CheckedFormulas, origin_of
+from .checked_formulas import BEHAVIOUR, STANDARD_MODULES, CheckedFormulas, origin_of
+from .flow_graph import iter_reachable
 from .nondeterminism import EFFECTS, RANDOM
-from .syntax_tree import DEFINITION, Level, Node, Span, read_node
+from .syntax_tree import CONJUNCTIONS, DEFINITION, DISJUNCTIONS, EXISTS, Level, Node, Span, read_node
 from .value_flow import FUNCTIONS, ITSELF, RECURSIVE, ValueFlow
 from .workspace import Workspace
 
 # Templates, in which {} is the expression that is rewritten.
 RENAMED = "{}_"
-EVALUATED = "(LET PrecedeTLC == INSTANCE TLC IN PrecedeTLC!TLCEval({}))"
 ENUMERATED = "{{precede_member : precede_member \\in {}}}"
 NORMALIZED = "(CHOOSE precede_value \\in {{{}}} : precede_value = precede_value)"
-"""To compare a value, TLC sorts its parts."""
+"""To compare a value, TLC evaluates and sorts all its parts."""
 INCREMENTED = "(LET PrecedeNaturals == INSTANCE Naturals IN PrecedeNaturals!+({}, 1))"
 STATE_PREDICATE = "(({}) /\\ ENABLED TRUE)"
 UNSPLIT = "(~(~(({}) /\\ <>(ENABLED TRUE))))"
@@ -39,9 +39,13 @@ JAVA_MODULES = ("Sequences", "Bags", "TLC", "Functions", "SequencesExt", "Finite
 """The modules with operators in Java that take operators."""
 NAME_LISTS = re.compile(r"\b(?:RECURSIVE|DEFS?)\s+(?:[\w!]+(?:\([\s_,]*\))?\s*,\s*)*[\w!]+")
 """The lists that name definitions without being expressions."""
-BAG_BUILDERS = [("Bags", name) for name in ("\\oplus", "BagUnion", "BagOfAll", "SetToBag")]
-"""The operators that may leave the members of a bag unsorted."""
+FUNCTION_BUILDERS = [("TLC", "@@"), *(("Bags", name) for name in ("\\oplus", "BagUnion", "BagOfAll", "SetToBag"))]
+"""The operators that may leave the domain of a function or bag unsorted."""
 TEMPORAL_OPERATORS = ("[]", "<>", "~>")
+PRIMES = ("'", "UNCHANGED")
+FAIRNESS = ("$WF", "$SF")
+QUANTIFIERS = (EXISTS, "$BoundedForall")
+CONNECTIVES = (*CONJUNCTIONS, *DISJUNCTIONS, *QUANTIFIERS, "\\lnot", "=>", "$IfThenElse")
 
 
 @dataclass
@@ -53,8 +57,10 @@ class Specification:
 
     @cached_property
     def flow(self) -> ValueFlow:
-        """Where its values come from."""
-        return ValueFlow(self.formulas)
+        """Where the values come from in all that TLC evaluates."""
+        formulas = self.formulas
+        assumptions = [assumption.body for assumption in formulas.tree.assumptions]
+        return ValueFlow(formulas, [*formulas.checked, *assumptions, *formulas.roots("POSTCONDITION")])
 
     def list_calls(self, module: str, *names: str) -> list[Node]:
         """Return the checked applications of these definitions of a module."""
@@ -130,31 +136,45 @@ def _find_listed_name(workspace: Workspace, module: str, name: str) -> Iterator[
         yield from _find_name(workspace, Span(module, *find_position(names.start()), *find_position(names.end())), name)
 
 
-def find_level_in_constraint(spec: Specification) -> Trigger | None:
-    """Find TLCGet("level") in a state constraint, where TLC gives the level of the predecessor, and add one."""
+def find_level_of_successor(spec: Specification) -> Trigger | None:
+    """Find TLCGet("level") where it means the level of a new state, and TLC gives that of its predecessor. Add one."""
     formulas = spec.formulas
     levels = {
         call
         for call in spec.list_calls("TLC", "TLCGet")
         if formulas.unfold(call.operands[0]).findtext("StringValue") == "level"
     }
-    uses = [node for node in formulas.walk(formulas.roots("CONSTRAINT")) if node in levels]
-    elsewhere = formulas.walk(formulas.roots(*BEHAVIOUR, *PROPERTIES, "ACTION_CONSTRAINT"))
-    return _rewrite(uses, uses if uses and set(uses).isdisjoint(elsewhere) else (), INCREMENTED)
+    if not levels:
+        return None
+    boxes = [node for node in formulas.list_conjuncts(formulas.roots("PROPERTY")) if node.builtin == "[]"]
+    about_successor = [node for node in boxes if node.operands[0].level <= Level.STATE]
+    about_successor += [node for node in spec.flow.nodes if node.builtin == "'"]
+    evaluated = formulas.walk([*formulas.roots("CONSTRAINT", "INVARIANT"), *about_successor])
+    uses = [node for node in evaluated if node in levels]
+    others = formulas.roots(*BEHAVIOUR, "PROPERTY", "ACTION_CONSTRAINT")
+    elsewhere = formulas.walk(others, lambda node: [] if node in about_successor else formulas.expand(node))
+    return _rewrite(uses, uses if set(uses).isdisjoint(elsewhere) else (), INCREMENTED)
 
 
 def find_temporal_constant(spec: Specification) -> Trigger | None:
-    """Find a constant formula below a temporal operator, and make it a state predicate."""
+    """Find a formula below a temporal operator that TLC may reduce to a constant, and make it a state predicate."""
     formulas = spec.formulas
+
+    def may_be_constant(node: Node, outer: frozenset[Node] = frozenset()) -> bool:
+        """TLC expands quantifiers, so one over an empty set is a constant too. `outer` ends a recursion."""
+        if node.level is Level.CONSTANT or node.symbol in formulas.values:
+            return True
+        if node.builtin in QUANTIFIERS and not all(map(spec.flow.has_members, node.sets)):
+            return not any(domain.level for domain in node.sets)
+        if node in outer or (node.builtin and node.builtin not in CONNECTIVES):
+            return False
+        parts = formulas.expand(node)
+        return bool(parts) and all(may_be_constant(part, outer | {node}) for part in parts)
+
     operators = [node for node in spec.flow.nodes if node.builtin in TEMPORAL_OPERATORS]
     temporal = formulas.walk(operators, lambda node: formulas.expand(node) if node.level is Level.TEMPORAL else [])
-    operands = [one for node in temporal if node.builtin and node.level is Level.TEMPORAL for one in node.operands]
-    # A parameter has the level of a constant, whatever it stands for.
-    constants = [
-        operand
-        for operand in operands
-        if all(part.level is Level.CONSTANT for part in formulas.walk([operand], spec.flow.expand))
-    ]
+    compound = [node for node in temporal if node.level is Level.TEMPORAL and node.builtin not in ("", *FAIRNESS)]
+    constants = [operand for node in compound for operand in node.operands if may_be_constant(operand)]
     return _rewrite(constants, constants, STATE_PREDICATE)
 
 
@@ -175,31 +195,48 @@ def find_printed_function(spec: Specification) -> Trigger | None:
 
     def is_unsorted(node: Node) -> bool:
         has_tuples = node.builtin in FUNCTIONS and len(node.findall("boundSymbols/bound/FormalParamNodeRef")) > 1
-        origin = spec.formulas.origin(node)
-        return has_tuples or origin == ("TLC", "@@") or origin in BAG_BUILDERS
+        return has_tuples or node in spec.flow.functions_on_lazy_sets or spec.formulas.origin(node) in FUNCTION_BUILDERS
 
-    printed = [call.operands[0] for call in spec.list_calls("TLC", "Print", "PrintT")]
+    printed = [operand for call in spec.list_calls("TLC", "Print", "PrintT") for operand in call.operands]
     graph = spec.flow.trace([(node, ITSELF) for node in printed], lambda value: is_unsorted(value[0]))
     uses = [node for node in printed if (node, ITSELF) in graph.reaching]
     return _rewrite(uses, uses, NORMALIZED)
 
 
-def find_always_conjunct(spec: Specification) -> Trigger | None:
-    """Find a conjunct `[]P` of the specification with a state predicate P."""
+def find_always_formula(spec: Specification) -> Trigger | None:
+    """Find a formula `[]P` or `~<>P` with a state predicate P by which the specification may forbid a state."""
     formulas = spec.formulas
+
+    def is_always(node: Node, is_negated: bool) -> bool:
+        return node.builtin == ("<>" if is_negated else "[]")
+
+    def split(signed: tuple[Node, bool]) -> list[tuple[Node, bool]]:
+        """Return the parts that a finite run can violate, each with whether it is negated."""
+        node, is_negated = signed
+        if node.level is not Level.TEMPORAL:
+            return []
+        if node.builtin in ("\\lnot", "=>"):
+            first, *rest = node.operands
+            return [(first, not is_negated), *((operand, is_negated) for operand in rest)]
+        if node.builtin in ("", *CONNECTIVES) or is_always(node, is_negated):
+            return [(part, is_negated) for part in formulas.expand(node)]
+        return []
 
     def find_level(operand: Node) -> Level:
         """A parameter has the level of a constant, so look at what it stands for."""
         parts = formulas.walk([operand], lambda node: [] if node.level else spec.flow.expand(node))
         return max(part.level for part in parts)
 
-    boxes = (node for node in formulas.list_conjuncts(formulas.roots("SPECIFICATION")) if node.builtin == "[]")
+    parts = iter_reachable([(root, False) for root in formulas.roots("SPECIFICATION")], split)
+    boxes = (node for node, is_negated in parts if is_always(node, is_negated))
     return next((Trigger(node) for node in boxes if find_level(node.operands[0]) is Level.STATE), None)
 
 
-def find_strong_fairness(spec: Specification) -> Trigger | None:
-    """Find a condition of strong fairness, of which each doubles the size of TLC's normal form."""
-    return next((Trigger(node) for node in spec.flow.nodes if node.builtin == "$SF"), None)
+def find_temporal_disjunction(spec: Specification) -> Trigger | None:
+    """Find strong fairness, or a disjunction that spells it out. Each doubles the size of TLC's normal form."""
+    nodes = spec.formulas.walk(spec.formulas.roots("SPECIFICATION"))
+    temporal = (node for node in nodes if node.level is Level.TEMPORAL)
+    return next((Trigger(node) for node in temporal if node.builtin in ("$SF", "=>", *DISJUNCTIONS)), None)
 
 
 def find_cached_argument(spec: Specification) -> Trigger | None:
@@ -208,59 +245,64 @@ def find_cached_argument(spec: Specification) -> Trigger | None:
     return None if argument is None else Trigger(argument)
 
 
-def find_edited_sequence(spec: Specification) -> Trigger | None:
-    """Find an EXCEPT on an unevaluated function that becomes a sequence, and evaluate it."""
-    return _rewrite(*spec.flow.find_edited_sequences(), EVALUATED)
+def find_lazy_edit(spec: Specification) -> Trigger | None:
+    """Find an EXCEPT on an unevaluated function, and evaluate that first."""
+    edits = spec.flow.find_lazy_edits()
+    return _rewrite(edits, [edit.operands[0] for edit in edits], NORMALIZED)
 
 
-def find_repeated_edit(spec: Specification) -> Trigger | None:
-    """Find two EXCEPTs on one unevaluated function, and evaluate it."""
-    return _rewrite(*spec.flow.find_repeated_edits(), EVALUATED)
+def find_variables_of_instance(spec: Specification) -> Trigger | None:
+    """Find a definition of an instance that stands for variables, as in `UNCHANGED I!vars`, and write them out."""
+    formulas, flow = spec.formulas, spec.flow
+    assigned = [node.operands[0] for node in flow.nodes if node.builtin in PRIMES]
+    assigned += [node.operands[0] for node in formulas.walk_initial() if node.builtin in ("=", "\\in")]
+    parts = formulas.walk(assigned, lambda node: flow.expand(node) if node.builtin in ("", "$Tuple") else [])
+    texts = {node: _spell_variables(node, {}) for node in parts if _is_instantiated(node)}
+    uses = [node for node, text in texts.items() if text]
+    return Trigger(uses[0], [(node.span, texts[node]) for node in uses]) if uses else None
 
 
-def find_unchanged_instance(spec: Specification) -> Trigger | None:
-    """Find `UNCHANGED I!vars`, and write the variables out."""
-    uses, edits = [], []
-    for node in spec.flow.nodes:
-        if node.builtin != "UNCHANGED":
-            continue
-        is_in_instance = any(part.tag == "SubstInNode" for part in spec.formulas.walk(node.operands))
-        if is_in_instance and None not in (names := _list_variables(node.operands[0], {})):
-            uses.append(node)
-            edits.append((node.span, f"UNCHANGED <<{', '.join(map(str, names))}>>"))
-    return Trigger(uses[0], edits) if uses else None
+def _is_instantiated(node: Node) -> bool:
+    return node.symbol is not None and node.symbol.tag == DEFINITION and node.symbol.body.tag == "SubstInNode"
 
 
-def _list_variables(node: Node, substituted: Mapping[Node, list[str | None]]) -> list[str | None]:
-    """Return the names of the variables in nested tuples, with None for any other part."""
+def _spell_variables(node: Node, substituted: Mapping[Node, str]) -> str:
+    """Return the text of a variable, or of nested tuples of variables; "" if the node stands for anything else."""
     symbol = node.symbol
     if node.tag == "SubstInNode":
         pairs = node.iterfind("substs/Subst")
-        inner = {declared.target: _list_variables(value, substituted) for declared, value in pairs}
-        return _list_variables(node.body, inner)
+        inner = {declared.target: _spell_variables(value, substituted) for declared, value in pairs}
+        return _spell_variables(node.body, inner)
     if node.builtin == "$Tuple":
-        return [name for part in node.operands for name in _list_variables(part, substituted)]
+        parts = [_spell_variables(part, substituted) for part in node.operands]
+        return f"<<{', '.join(parts)}>>" if all(parts) else ""
     if symbol is None or node.operands:
-        return [None]
+        return ""
     if symbol.is_variable:
-        return substituted.get(symbol, [symbol.name])
-    return _list_variables(symbol.body, substituted) if symbol.tag == DEFINITION else [None]
+        return substituted.get(symbol, symbol.name)
+    return _spell_variables(symbol.body, substituted) if symbol.tag == DEFINITION else ""
 
 
-def find_enabled_operator(spec: Specification) -> Trigger | None:
-    """Find an operator in Java that gets a LAMBDA with a primed variable of an instance, below ENABLED or fairness.
+def find_enabled_operator(spec: Specification, is_lambda_right: bool = False) -> Trigger | None:
+    """Find an operator in Java whose LAMBDA reads a primed variable of an instance, below ENABLED or fairness.
 
-    SelectSeq is replaced by a definition in TLA+.
+    The prime may be around the call, or in the LAMBDA unless TLC `is_lambda_right`. SelectSeq is defined in TLA+.
     """
     formulas, flow = spec.formulas, spec.flow
 
+    def walk_below(operators: Sequence[str], nodes: Iterable[Node]) -> list[Node]:
+        return list(formulas.walk((node for node in nodes if node.builtin in operators), flow.expand))
+
+    enabled = walk_below(("ENABLED", *FAIRNESS), flow.nodes)
+    primed = set(walk_below(PRIMES, enabled))
+
     def reads_primed_instance(call: Node) -> bool:
-        parts = formulas.walk(call.iterfind("operands/OpArgNode"), flow.expand)
-        primed = formulas.walk((node for node in parts if node.builtin in ("'", "UNCHANGED")), flow.expand)
-        symbols = (node.symbol for node in primed if node.symbol is not None)
+        parts = list(formulas.walk(call.iterfind("operands/OpArgNode"), flow.expand))
+        if call not in primed:
+            parts = [] if is_lambda_right else walk_below(PRIMES, parts)
+        symbols = (node.symbol for node in parts if node.symbol is not None)
         return any(symbol.is_variable and formulas.meanings(symbol) for symbol in symbols)
 
-    enabled = formulas.walk((node for node in flow.nodes if node.builtin in ("ENABLED", "$WF", "$SF")), flow.expand)
     calls = [node for node in enabled if formulas.origin(node)[0] in JAVA_MODULES and reads_primed_instance(node)]
     if not all(re.match(r"SelectSeq\b", read_node(spec.workspace, call)) for call in calls):
         return Trigger(calls[0])
@@ -282,9 +324,10 @@ def find_empty_interval(spec: Specification) -> Trigger | None:
         return is_interval and flow.read_number(node.operands[0]) != 1 and not flow.has_members(node)
 
     domains = [*flow.domains, *(node.operands[0] for node in flow.nodes if node.builtin == "$SetOfFcns")]
-    own = [(node, ITSELF) for node in domains if node.span.module in spec.workspace.modules]
-    graph = flow.trace(own, lambda value: value[1] == ITSELF and may_be_empty(value[0]))
-    uses = [node for node, _ in own if (node, ITSELF) in graph.reaching]
+    values = [(node, ITSELF) for node in domains]
+    graph = flow.trace(values, lambda value: value[1] == ITSELF and may_be_empty(value[0]))
+    intervals = {node for node, _ in graph.find_targets(values) if node.span.module in spec.workspace.modules}
+    uses = [node for node in flow.nodes if node in intervals]
     return _rewrite(uses, uses, ENUMERATED)
 
 

@@ -26,7 +26,8 @@ from ..common.process import TlcProcess
 from ..traces.tla_trace import Failure, MessageHints, TlaTrace
 from .aliased_states import omit_added_field
 from .spec_result import SpecResult
-from .spec_runner import Session, run_session
+from .spec_runner import run_session
+from .spec_session import Session
 from .spec_setup import SpecRun
 from .spec_tools import Tools, list_community_jars
 from .tlc_options import JAVA_OPTION, PassedOptions, read_option, translate_option
@@ -213,7 +214,7 @@ class _DropInSession(Session):
         """With an ALIAS, TLC has not printed the variables. Search again for them, and use them if the run is equal."""
         shown = process.output.trace
         if process is self._wait() and shown and self.config.names("ALIAS"):
-            process = self.tools.run_tlc(replace(self.search, workspace=self.workspace.copy()), self.patience)
+            process = self.tools.run_tlc(replace(self.search, workspace=self.workspace.copy()), self.tools.patience)
             repeated = list(map(omit_added_field, process.output.trace))
             if repeated != shown:
                 self.warnings.append(

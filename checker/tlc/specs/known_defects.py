@@ -1,6 +1,6 @@
 """The table of TLC's known defects: the builds that have each, its trigger, and how a second search avoids it.
 
-`spec_runner` calls `find_defects` after a search, and searches again after `avoid_defects`. If a defect cannot be
+`second_searches` calls `find_defects` after a search, and searches again after `avoid_defects`. If a defect cannot be
 avoided, the verdict is "incomplete". The numbers are those of issues in github.com/tlaplus/tlaplus.
 """
 
@@ -47,6 +47,10 @@ def _is_violation(output: TlcOutput) -> bool:
     return output.kind is not None
 
 
+def _is_safety_violation(output: TlcOutput) -> bool:
+    return output.kind not in (None, "liveness")
+
+
 def _is_liveness_violation(output: TlcOutput) -> bool:
     return output.kind == "liveness"
 
@@ -61,7 +65,7 @@ def _is_undefined_error(output: TlcOutput) -> bool:
 
 DEFECTS = (
     Defect(362, "can take a definition for the variable of the same name", "2021-01-25", triggers.find_name_clash),
-    Defect(615, 'is one behind with TLCGet("level") in a constraint', "2021-03-01", triggers.find_level_in_constraint),
+    Defect(615, 'is one behind with TLCGet("level") in a new state', "2021-05-19", triggers.find_level_of_successor),
     Defect(
         604, "can ignore a constant part of a temporal formula", "2021-04-19", triggers.find_temporal_constant,
         _is_liveness_violation,
@@ -75,27 +79,28 @@ DEFECTS = (
     ),
     Defect(726, "can exchange the values of a function that it prints", "2022-05-03", triggers.find_printed_function),
     Defect(
-        525, "ignores a conjunct []P of the specification, which belongs into its actions", "2022-07-14",
-        triggers.find_always_conjunct, _is_violation,
+        525, "ignores a formula []P or ~<>P of the specification, which belongs into its actions", NOT_FIXED,
+        triggers.find_always_formula, _is_safety_violation,
     ),
     Defect(
         742, "takes a property for a tautology if there are too many conditions of strong fairness", "2022-07-14",
-        triggers.find_strong_fairness, _is_tautology_error,
+        triggers.find_temporal_disjunction, _is_tautology_error,
     ),
     Defect(
         798, "can keep an outdated value of an argument", "2023-09-22", triggers.find_cached_argument,
         java_option="-Dtlc2.value.impl.LazyValue.off=true",
     ),
     Defect(
-        1145, "can ignore an EXCEPT on a function that is used as a sequence", "2026-02-25",
-        triggers.find_edited_sequence,
+        297, "fails on a definition in an instance that stands for variables", LATEST_FIX,
+        triggers.find_variables_of_instance, _is_undefined_error,
     ),
-    Defect(
-        297, "fails on UNCHANGED of a definition in an instance", "2026-01-20", triggers.find_unchanged_instance,
-        _is_undefined_error,
-    ),
-    Defect(1302, "can get an EXCEPT on the result of another wrong", "2026-02-12", triggers.find_repeated_edit),
+    # Issue 1302 has the same trigger, and was fixed two weeks earlier.
+    Defect(1145, "can get an EXCEPT on an unevaluated function wrong", "2026-02-25", triggers.find_lazy_edit),
     Defect(725, "can get ENABLED wrong in an instance", LATEST_FIX, triggers.find_enabled_operator),
+    Defect(
+        725, "can get ENABLED of a primed call wrong in an instance", NOT_FIXED,
+        partial(triggers.find_enabled_operator, is_lambda_right=True), since=LATEST_FIX,
+    ),
     Defect(1407, "can get = and # between sets of functions wrong", NOT_FIXED, triggers.find_compared_function_sets),
     Defect(
         1432, "can tell functions on empty intervals apart", NOT_FIXED, triggers.find_empty_interval, since="2021-08-23"

@@ -70,7 +70,8 @@ class OutdatedTranslations(Exception):
 
 def require_current_translations(divergences: list[Divergence]) -> None:
     """Raise OutdatedTranslations if a translation is to be replaced."""
-    if texts := {Path(one.file).stem: one.renewed for one in divergences if one.renewed}:
+    texts = {Path(one.file).stem: one.renewed for one in divergences if one.renewed}
+    if texts:
         raise OutdatedTranslations(texts)
 
 

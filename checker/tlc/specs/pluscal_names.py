@@ -95,7 +95,8 @@ def require_clear_names(module: Module) -> None:
     for unit in owners:
         free = {name for part in list_expanded(unit) for name in part.used - part.declared - part.bound}
         for name in sorted(free - shared - unit.declared):
-            if len(others := [owner.name for owner in owners if name in owner.declared]) > 1:
+            others = [owner.name for owner in owners if name in owner.declared]
+            if len(others) > 1:
                 raise SpecificationError(
                     f"{module.path}:{unit.line}: PlusCal: {name} in the {unit.kind} {unit.name} is ambiguous, since "
                     f"both {others[0]} and {others[1]} have a variable {name}: rename one of them"

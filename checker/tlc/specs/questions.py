@@ -66,10 +66,10 @@ def _read_answer(question: str, result: SpecResult) -> Answer:
         runs += f" ({counted(result.distinct_states or 0, 'distinct state')})"
     runs, failure, trace = append_restrictions(runs, result.caveats), result.failure, result.trace
     if failure is None:
-        return Answer(question, runs, stopped=result.stopped)
+        return Answer(question, runs, stopped=result.stopped, is_doubted=result.is_overruled)
     if failure.kind != "invariant" or trace is None or trace.lacks_end:
         cause = "TLC did not print the whole run" if failure.kind == "invariant" else f"TLC met an {failure.title}"
-        return Answer(question, runs, stopped=cause)
+        return Answer(question, runs, stopped=cause, is_doubted=failure.kind == "invariant")
     # A VIEW or SYMMETRY can merge an earlier state in which the question is true with one in which it is false.
     is_shortest = result.workers == 1 and result.simulation is None and not (result.view or result.symmetry)
     example = replace(trace, failure=None, example=question, why=_unwrap(trace.why), reason=_unwrap(trace.reason))

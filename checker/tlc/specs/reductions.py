@@ -198,7 +198,7 @@ def _find_asymmetry(formulas: CheckedFormulas) -> str:
 
 def _find_biased_choice(formulas: CheckedFormulas) -> Node | None:
     """Return a CHOOSE among values that may contain permuted ones."""
-    flow = ValueFlow(formulas)
+    flow = ValueFlow(formulas, formulas.checked)
     symbols = (formulas.symbol_of(node) for node in formulas.walk(formulas.roots("SYMMETRY")))
     texts = [formulas.values[symbol] for symbol in symbols if symbol is not None and symbol in formulas.values]
     permuted = set(MODEL_VALUE.findall(" ".join(texts)))

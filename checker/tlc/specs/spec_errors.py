@@ -283,7 +283,8 @@ def explain_evaluation_error(output: TlcOutput, workspace: Workspace, jar: Jar) 
         message += _advise_on_newer_feature(workspace)
     if UNHANDLED_FORMULA in error and spans:
         message = message.replace(f"{UNHANDLED_FORMULA} {place}", "cannot handle this temporal formula")
-        message += _advise_on_label(spans[-1], workspace)
+        newer = f"; a newer TLC handles more: {HOW_TO_UPDATE}" if jar.is_old else ""
+        message += _advise_on_label(spans[-1], workspace) or newer
     return message, place
 
 

@@ -46,6 +46,9 @@ MIN_TOOL_SECONDS = 2
 MAX_PROBE_LINES = 500_000
 MIN_SEARCH_SECONDS = 0.1
 MAX_NOTE = 400
+MIN_RECHECK_SECONDS = 20
+RECHECK_FACTOR = 5
+"""A second search, such as one without the VIEW, may take this many times as long as the first."""
 
 
 class ToolStopped(EnvironmentProblem):
@@ -107,6 +110,11 @@ class Tools:
     def seconds(self) -> float:
         """The wall-clock time of the whole check so far."""
         return time.monotonic() - self._started
+
+    @property
+    def patience(self) -> float:
+        """The seconds after which a second search is given up."""
+        return max(MIN_RECHECK_SECONDS, RECHECK_FACTOR * self.seconds)
 
     def note_omission(self, part: str, cause: str) -> None:
         """Record that the result lacks a `part`. A note on that is one line, however many runs have failed."""

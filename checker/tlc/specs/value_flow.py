@@ -34,11 +34,14 @@ COMPARISONS = dict.fromkeys(("=", "/=", "$FcnApply"), (ITSELF, ITSELF))
 COMPARISONS |= dict.fromkeys(("\\in", "\\notin"), (ITSELF, MEMBER))
 COMPARISONS |= dict.fromkeys(("\\subseteq", *SET_OPERATORS), (MEMBER, MEMBER))
 """The operators that compare values, and what they compare of each operand."""
+SUBSCRIPTS = {"UNCHANGED": 0, "$SquareAct": 1, "$AngleAct": 1, "$WF": 0, "$SF": 0}
+"""The operators that compare an operand with its value in the next state, and the position of that operand."""
 PREDICATES = (
     *CONJUNCTIONS, *DISJUNCTIONS, "\\lnot", "=>", "\\equiv", "=", "/=", "\\in", "\\notin", "\\subseteq",
     "$BoundedExists", "$BoundedForall", "ENABLED", "UNCHANGED",
 )  # fmt: skip
 NUMERIC_MODULES = ("Naturals", "Integers", "Reals", "FiniteSets")
+INFINITE_SETS = (("Naturals", "Nat"), ("Integers", "Int"), ("Sequences", "Seq"))
 SIGNS = {("Naturals", "+"): 1, ("Naturals", "-"): -1}
 MAX_SELECTIONS = 4
 """A bound on the count in `_list_sources`, without which a recursive operator would raise it for ever."""
@@ -57,9 +60,9 @@ class ValueFlow:
     inputs, so that the time is in proportion to the size of the specification.
     """
 
-    def __init__(self, formulas: CheckedFormulas) -> None:
+    def __init__(self, formulas: CheckedFormulas, roots: list[Node]) -> None:
         self.formulas = formulas
-        self.nodes = list(formulas.walk(formulas.checked))
+        self.nodes = list(formulas.walk(roots))
         self.domains = [one for node in self.nodes if node.builtin in FUNCTIONS for one in node.sets]
         self.inputs: dict[Node, list[tuple[Node, int]]] = defaultdict(list)
         """For a parameter or variable, the expressions of which it can be the value ITSELF, or a MEMBER."""
@@ -137,6 +140,8 @@ class ValueFlow:
 
     def expand(self, node: Node) -> list[Node]:
         """Return the parts of a node and what its symbol stands for, which for a parameter is each of its operands."""
+        if self.formulas.origin(node)[0] in STANDARD_MODULES:  # their parameters would join unrelated calls
+            return node.parts
         symbol = self.formulas.symbol_of(node)
         return [*self.formulas.expand(node), *([] if symbol is None else self.arguments.get(symbol, []))]
 
@@ -154,6 +159,8 @@ class ValueFlow:
         for node in self.nodes:
             if selections := COMPARISONS.get(node.builtin):
                 sides[node] = list(zip(node.operands, selections, strict=True))
+            elif node.builtin in SUBSCRIPTS:
+                sides[node] = [(node.operands[SUBSCRIPTS[node.builtin]], ITSELF)]
 
         graph = self.trace([side for pair in sides.values() for side in pair], suspects.__contains__)
         uses = [node for node, pair in sides.items() if graph.reaching.issuperset(pair)]
@@ -225,79 +232,38 @@ class ValueFlow:
             return [(body, count) for body in node.findall("body/*")]
         return [(symbol, count)]
 
-    def _find_lazy_edits(self, is_lazy: Callable[[Node], bool]) -> tuple[set[Node], FlowGraph[Entered]]:
-        """Return the EXCEPTs on a function that `is_lazy`, and the graph that leads from them to those functions."""
+    def find_lazy_edits(self) -> list[Node]:
+        """Return the EXCEPTs on a value in which a function may be unevaluated.
 
-        def list_edited(value: Entered) -> Iterable[Entered]:
-            node, is_entered = value
-            is_edit = node.builtin == "$Except"
-            return [(node.operands[0], is_entered)] if is_edit else self._list_unevaluated(value)
-
-        edits = [(node, False) for node in self.nodes if node.builtin == "$Except"]
-        graph = FlowGraph[Entered](edits, list_edited, lambda value: is_lazy(value[0]))
-        return {node for node, _ in graph.reaching.intersection(edits)}, graph
-
-    def find_repeated_edits(self) -> tuple[list[Node], set[Node]]:
-        """Return the EXCEPTs on the result of an EXCEPT on an unevaluated function, and what builds that result.
-
-        TLC leaves `[x \\in S |-> e]` unevaluated if S is no list of members, or while it evaluates the f of an `f[x]`.
+        TLC leaves `[x \\in S |-> e]` so if S is no list of members, and while it evaluates a recursive function or the
+        f of an `f[x]`. One with an infinite domain stays so for ever, and is always read rightly.
         """
-        evaluated = (node for node in self.nodes if node.span.module not in STANDARD_MODULES)
-        heads = [node.operands[0] for node in evaluated if node.builtin == "$FcnApply"]
-        applied = set(self.formulas.walk(heads, self.expand))
-        domains = self.trace([(one, ITSELF) for one in self.domains], lambda value: self._is_lazy_set(value[0]))
+        edits = [node for node in self.nodes if node.builtin == "$Except"]
+        own = [node for node in self.nodes if node.span.module not in STANDARD_MODULES]
+        heads = [node.operands[0] for node in own if node.builtin == "$FcnApply"]
+        heads += [node for node in own if node.builtin == RECURSIVE]
+        lazy = self.functions_on_lazy_sets.union(self.formulas.walk(heads, self.expand))
 
-        def is_lazy(node: Node) -> bool:
-            if node.span.module in STANDARD_MODULES:
-                return False
-            has_lazy_domain = any((one, ITSELF) in domains.reaching for one in node.sets)
-            return node.builtin in FUNCTIONS and (has_lazy_domain or node in applied or node.builtin == RECURSIVE)
+        def is_lazy(value: Entered) -> bool:
+            node, _ = value
+            domains = {self.formulas.origin(self.formulas.unfold(one)) for one in node.sets}
+            is_own = node.span.module not in STANDARD_MODULES
+            return node.builtin in FUNCTIONS and node in lazy and is_own and domains.isdisjoint(INFINITE_SETS)
 
-        edits, origins = self._find_lazy_edits(is_lazy)
-        bases = {node: (node.operands[0], False) for node in self.nodes if node in edits}
-        graph = FlowGraph[Entered](bases.values(), self._list_unevaluated, lambda value: value[0] in edits)
-        first = {node for node, _ in graph.find_targets(bases.values())}
-        functions = {node for node, _ in origins.find_targets((node, False) for node in first)}
-        uses = [node for node, base in bases.items() if base in graph.reaching]
-        return uses, first | {node for node in functions if node.builtin == "$FcnConstructor"}
+        graph = FlowGraph[Entered]([(node.operands[0], False) for node in edits], self._list_unevaluated, is_lazy)
+        return [node for node in edits if (node.operands[0], False) in graph.reaching]
+
+    @cached_property
+    def functions_on_lazy_sets(self) -> set[Node]:
+        """The functions whose domain TLC may keep as an expression, and not as a sorted list of members."""
+        graph = self.trace([(one, ITSELF) for one in self.domains], lambda value: self._is_lazy_set(value[0]))
+        domains = {node for node, count in graph.reaching if count == ITSELF}
+        return {node for node in self.nodes if node.builtin in FUNCTIONS and not domains.isdisjoint(node.sets)}
 
     def _is_lazy_set(self, node: Node) -> bool:
         return node.builtin in (*LAZY_SETS, *SET_OPERATORS, "UNION", "$SubsetOf") and any(
             part.builtin in (*LAZY_SETS, "UNION") for part in self.formulas.walk([node], self.expand)
         )
-
-    def find_edited_sequences(self) -> tuple[list[Node], set[Node]]:
-        """Return where `[[x \\in S |-> e] EXCEPT ...]` may be used as a sequence, and those EXCEPTs.
-
-        A recursive function stays unevaluated everywhere, so any comparison with a tuple may be such a use.
-        """
-        causes, _ = self._find_lazy_edits(self._may_build_sequence)
-        if not causes:
-            return [], set()
-        operands: dict[Node, list[Entered]] = {}  # for each call of an operator of Sequences from another module
-        for call in self.nodes:
-            if self.formulas.origin(call)[0] == "Sequences" and call.span.module != "Sequences":
-                operands[call] = [(operand, False) for operand in self._list_sequence_operands(call)]
-        starts = [operand for group in operands.values() for operand in group]
-        graph = FlowGraph[Entered](starts, self._list_unevaluated, lambda value: value[0] in causes)
-        reached = [node for node, group in operands.items() if not graph.reaching.isdisjoint(group)]
-        recursive, _ = self._find_lazy_edits(lambda node: node.builtin == RECURSIVE and self._may_build_sequence(node))
-        reached += [node for node in self.nodes if node in recursive]
-        return reached, recursive | {node for node, _ in graph.find_targets(starts)}
-
-    def _list_sequence_operands(self, node: Node) -> list[Node]:
-        return node.operands[:1] if self.formulas.origin(node)[1] == "Append" else node.operands
-
-    def _may_build_sequence(self, node: Node) -> bool:
-        """Return whether a node is `[x \\in S |-> e]`, unless S is evidently infinite, or has no numbers."""
-        if node.builtin not in FUNCTIONS:
-            return False
-        domain = self.formulas.unfold(node.sets[0])
-        if self.formulas.origin(domain) in (("Naturals", "Nat"), ("Integers", "Int")):
-            return False
-        if literal := self._read_literal(domain):
-            return not any(map(str.isalpha, literal))
-        return domain.builtin != "$SetEnumerate" or domain.find("operands/StringNode") is None
 
     @cached_property
     def _initial(self) -> set[Node]:

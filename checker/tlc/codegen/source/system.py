@@ -124,8 +124,9 @@ def write_definitions(model: Model, *, checks_fairness: bool, constants: Sequenc
     variables = {_name_variable(field, reserved): field for field in fields}
     system = "\n\n".join([_write_variables(variables, model), _write_actions(algorithm, model)])
     taken = {*reserved, *re.findall(r"\w+", system + ADDRESS_FIRST)}
-    if unusable := [name for name in constants if name in taken or not tla.is_identifier(name)]:
-        raise Untranslatable(f"a constant cannot be called {unusable[0]}")
+    for constant in constants:
+        if constant in taken or not tla.is_identifier(constant):
+            raise Untranslatable(f"a constant cannot be called {constant}")
     printer = Printer({*reserved, *constants}, later=[*DEFINITION.findall(system), *variables, "Dests", "AddressOf"])
     opening = [f"CONSTANTS {', '.join(constants)}"] if constants else []
     opening += [ADDRESS_FIRST] if algorithm.has_mixed_headers else []
