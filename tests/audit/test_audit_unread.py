@@ -76,6 +76,7 @@ SUSPECTS = [
     ),
     (f"{SENDS}|b: caught up on m2", {}, [0]),
     ("Stored offset=1|Stored offset=3|Recovered after timeout offset=2", STORED, [12, 0]),
+    ("Got key=a offset=1|Got key=a offset=3|Replayed k=a offset=2", OFFSET | {"key": "key"}, [0]),
     ("Got key=a offset=1|Got key=a offset=3|Replayed offset=2", OFFSET | {"key": "key"}, [0]),
     ("Got offset=1|Got offset=2|Got pos=5 status ok|Got pos=4 status ok", OFFSET, [12, 0]),
     (

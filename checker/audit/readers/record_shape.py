@@ -126,17 +126,16 @@ class RecordShape:
     def examine(self, entry: Record | Skipped) -> tuple[str, str] | None:
         """Return the word that excludes a suspect ("" if none does), and its text. None for a harmless line."""
         outline = _outline(entry)
-        if isinstance(entry, dict):
-            text = entry.get(LINE) or to_string({name: one for name, one in entry.items() if name[:1] != "("})
-            is_suspect = self._has_lost_key(entry, outline)
+        if isinstance(entry, Skipped):
+            text, has_position = entry.text, entry.position or self._find_position(outline)
+            is_suspect = text == CUT_SHORT or bool(has_position) or self._has_likeness(outline)
         else:
-            text = entry.text
-            is_suspect = bool(text == CUT_SHORT or entry.position or self._find_position(outline))
-        if (
-            not (is_suspect or self._has_likeness(outline))
-            or STACK_TRACE.match(text)
-            or self._is_explained(outline, text)
-        ):
+            text = entry.get(LINE) or to_string({name: one for name, one in entry.items() if name[:1] != "("})
+            position = _find_value(entry, (name for name in entry if normalise_inner_name(name) in self.labels))
+            is_suspect = (
+                self._has_lost_key(entry, position, outline) if position and self.key else self._has_likeness(outline)
+            )
+        if not is_suspect or STACK_TRACE.match(text) or self._is_explained(outline, text):
             return None
         word = next((word for word in outline.list_selectors() if word not in self.selectors), "")
         return None if word in self.steps else (word, printable(" ".join(text.split())[:MAX_QUOTED_LENGTH]))
@@ -146,16 +145,15 @@ class RecordShape:
         named = (value for name, value in outline.values if normalise_name(name) in self.labels)
         return next((value for value in named if _mask(value) in self.masks), "")
 
-    def _has_lost_key(self, record: Record, outline: _Outline) -> bool:
+    def _has_lost_key(self, record: Record, position: str, outline: _Outline) -> bool:
         """Return whether a record lacks its key, although that seems neither null nor beside the point."""
-        if not self.key or normalise_inner_name(self.key) in map(normalise_inner_name, [*record, *outline.names]):
+        if normalise_inner_name(self.key or "") in map(normalise_inner_name, [*record, *outline.names]):
             return False
-        position = _find_value(record, (name for name in record if normalise_inner_name(name) in self.labels))
         if self._has_wording(outline):
-            return bool(position) and not self.names.issuperset(outline.names)
+            return not self.names.issuperset(outline.names)
         is_missing = position.isdecimal() and int(position[:40]) in self.span and position not in self.taken
-        has_known_key = position and self.keys.intersection(one for _, one in outline.values)
-        return bool(has_known_key) or (is_missing and outline.form not in self.banners)
+        has_known_key = any(one in self.keys for _, one in outline.values)
+        return has_known_key or (is_missing and outline.form not in self.banners)
 
     def _has_wording(self, outline: _Outline) -> bool:
         own = {*outline.words, *outline.names}
