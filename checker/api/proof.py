@@ -1,10 +1,11 @@
-"""Proving a model for any number of processes, for `precede prove MODEL` and `precede.prove`.
+"""Proving a model for any number of messages, for `precede prove MODEL` and `precede.prove`.
 
 This module has only the options and the result; the work is in `prover/`.
 """
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -13,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from precede.checker.core.bounds import DESTS, Channel, Dests, SelfAddressed
 from precede.checker.core.claims import refuse_paper
 from precede.checker.core.job_scope import job_scope
-from precede.checker.core.problem import DEFAULT_PROCESSES
+from precede.checker.core.problem import DEFAULT_PROCESSES, Problem
 from precede.checker.core.problem_options import ProblemOptions, Property, add_implied_properties, build_problem
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import UsageError
@@ -69,17 +70,17 @@ class ProveOptions:
         section=Section.MODEL,
         keyword="hint",
     )
-    processes: int = option_like(
+    processes: int | None = option_like(
         ProblemOptions,
         "processes",
-        DEFAULT_PROCESSES,
-        help="Processes of the runs that are explored before and after the proof.",
+        help=f"Processes of the runs that are explored before and after the proof.  [default: {DEFAULT_PROCESSES}, or "
+        "the number that the model is made for]",
     )
     sends: int | None = option_like(
         ProblemOptions,
         "sends",
-        help=f"Sends in these runs, at most.  [default: {DEFAULT_SENDS}; fewer if relays or crashes make that slow; "
-        "without a proof, also the bound of `precede check`]",
+        help=f"Sends in these runs, at most.  [default: {DEFAULT_SENDS}; fewer if relays, crashes or a size make "
+        "that slow; without a proof, also the bound of `precede check`]",
     )
     seeds: int = option(
         3, "Run Z3 with N seeds. For a claim, each must prove every verification condition.", Integer(1, MAX_SEEDS), "N"
@@ -110,18 +111,21 @@ class ProveOptions:
         refuse_paper(self.properties, "the prover takes no lemmas about steps")
 
 
-def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Outcome:
+def run_proof(options: ProveOptions, progress: ProgressLine | None = None, *, may_fix_size: bool = True) -> Outcome:
     """Try to prove a model, and show `progress` if given. Raises a PrecedeError for a mistake.
 
-    The folder `smt2` is made before the attempt; `save_conditions` fills it.
+    Without `may_fix_size`, a model that is made for one number of processes gets no theorem for that number. The folder
+    `smt2` is made before the attempt; `save_conditions` fills it.
     """
+    processes = DEFAULT_PROCESSES if options.processes is None else options.processes
     sends = DEFAULT_SENDS if options.sends is None else options.sends
     problem = build_problem(
-        options.model, options.processes, sends, dests=options.dests, channel=options.channel,
+        options.model, processes, sends, dests=options.dests, channel=options.channel,
         settings=options.settings, readings=options.readings, properties=options.properties, crashes=options.crashes,
         partial_sends=options.partial_sends, self_addressed=options.self_addressed,
     )  # fmt: skip
     from precede.checker.prover.invariants.explanation.driver import explain_outcome
+    from precede.checker.prover.invariants.fixed_size import prove_strongest
     from precede.checker.prover.invariants.theorem import load_hints, prove_model
     from precede.checker.prover.smtlib import prepare_folder
     from precede.checker.prover.solver_lock import exclusive_solver
@@ -138,22 +142,33 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Ou
         prepare_folder(options.smt2)
     if progress and (refusal := find_unprovable([*problem.properties, *hints])):
         progress.log(f"{refusal}. Meanwhile, precede looks for a violation; Ctrl-C skips this")
-    with use_workers(options.workers), exclusive_solver(), hinting_at_self_messages(problem):
+    flags, started = _list_model_flags(options), time.monotonic()
+
+    def attempt(problem: Problem) -> Outcome:
+        seconds = options.time_limit and options.time_limit - (time.monotonic() - started)
         outcome = prove_model(
-            problem, hints, seeds=options.seeds, effort=options.effort, seconds=options.time_limit,
+            problem, hints, seeds=options.seeds, effort=options.effort, seconds=seconds,
             on_text=text_callback(progress), may_lower_sends=options.sends is None, keep_induction=True,
-            tests_refused=True, has_default_bound=options.sends is None and options.processes == DEFAULT_PROCESSES,
+            tests_refused=True, has_default_bound=options.sends is None and processes == DEFAULT_PROCESSES,
             takes_samples=True, also_sought=also_sought,
         )  # fmt: skip
-        flags = _list_model_flags(options)
         explain_outcome(outcome, hints, flags, formulas=options.formulas)
         if not problem.calls.model.direct and outcome.verdict != Verdict.PROVED:
             from precede.checker.prover.invariants.rule.driver import prove_rule
 
-            prove_rule(outcome, hints, options.effort, options.time_limit, text_callback(progress), flags)
+            prove_rule(outcome, hints, options.effort, seconds, text_callback(progress), flags)
+        return outcome
+
+    with use_workers(options.workers), exclusive_solver(), hinting_at_self_messages(problem):
+        if may_fix_size:
+            keeps_processes, keeps_sends = options.processes is not None, options.sends is not None
+            outcome = prove_strongest(problem, attempt, keeps_processes=keeps_processes, keeps_sends=keeps_sends)
+        else:
+            outcome = attempt(problem)
+    outcome.seconds = time.monotonic() - started
     outcome.verbose, outcome.accepts_rule = options.verbose, options.rule
     if outcome.trace and outcome.trace.violation:
-        outcome.hint = suggest_self_messages(problem, outcome.trace.violation.property, outcome.trace.schedule)
+        outcome.hint = suggest_self_messages(outcome.question, outcome.trace.violation.property, outcome.trace.schedule)
     return outcome
 
 
@@ -186,6 +201,8 @@ class Theorem(Checked):
     """
 
     result: Outcome
+    size: int | None
+    """The only number of processes that the result is about; None for any number."""
     invariant: list[dict[str, str]]
     """The conjuncts of the inductive invariant, each with its `text` and what it is `about`."""
     formulas: dict[str, Any] | None
@@ -204,7 +221,7 @@ class Theorem(Checked):
 
     @property
     def proved(self) -> bool:
-        """Whether every property is proved for any number of processes and messages."""
+        """Whether every property is proved for any number of messages, and for `size` processes or any number."""
         return self.verdict == Verdict.PROVED
 
     holds = proved
@@ -221,7 +238,7 @@ def prove(
     set: Mapping[str, Any] | Iterable[str] | str = (),
     property: Iterable[Property] | Property = (),
     hint: Iterable[Property] | Property = (),
-    processes: int = ProveOptions.processes,
+    processes: int | None = None,
     sends: int | None = None,
     seeds: int = ProveOptions.seeds,
     effort: int = ProveOptions.effort,
@@ -237,6 +254,7 @@ def prove(
 ) -> Theorem:
     """Prove a model for any number of processes and messages, or say why not.
 
+    A model that is made for one number of processes is proved for that number, which the result has as `size`.
     `model` is a built-in name, "path/to/file.py:Class", a class or an instance. The options are those of `precede
     prove`, with the same names; `property` and `hint` may be functions, `time_limit` is in seconds, and `trace` names a
     file for a counterexample. `smt2` names a folder for the verification conditions, one SMT-LIB file each.

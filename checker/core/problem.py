@@ -93,6 +93,11 @@ class Problem:
     gets a search of its own if the model refuses a send."""
 
     @property
+    def size(self) -> int | None:
+        """The number of processes of a theorem about this problem; None for any number."""
+        return self.calls.loaded.size
+
+    @property
     def notes(self) -> tuple[str, ...]:
         """Remarks on the options, to show with the result."""
         calls, bounds = self.calls, self.bounds

@@ -227,7 +227,7 @@ class HeaderResult(JobResult):
         if self.proved:
             scope = "" if self._is_removal_proved else ', if only those go that are "never needed"'
             proved = ", ".join(self.proved) + describe_uncompared(self.uncompared)
-            yield f"  proved for {describe_proof_scope(self.bounds)}{scope}: {proved}"
+            yield f"  proved for {describe_proof_scope(self.bounds, size=None)}{scope}: {proved}"
             yield from (f"    assumed: {hypothesis}" for hypothesis in self.hypotheses)
         if self.why_unproved:
             yield f"  not proved{' for all of them' if self.proved else ''}: {self.why_unproved}"

@@ -72,7 +72,7 @@ class ModelProofTask(Task):
     def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
         """Attempt the proof."""
         started = time.perf_counter()
-        proof = run_proof(self.options)
+        proof = run_proof(self.options, may_fix_size=False)
         outcomes = {name: Outcome(found["verdict"]) for name, found in proof.as_json()["properties"].items()}
         return TaskResult("Z3", outcomes, self.bound, time.perf_counter() - started, stopped=proof.stopped)
 

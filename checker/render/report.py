@@ -171,11 +171,12 @@ def describe_uncompared(locations: Sequence[tuple[str, int]]) -> str:
     return f"; never compared with Python: a branch in {' and in '.join(files)}" if files else ""
 
 
-def describe_proof_scope(bounds: Bounds) -> str:
-    """Describe the runs that a proof under these assumptions covers."""
+def describe_proof_scope(bounds: Bounds, size: int | None) -> str:
+    """Describe the runs that a proof under these assumptions covers, for `size` processes or any number."""
     faults = f"any number of crashes{describe_send_atomicity(bounds)}" if bounds.crashes else "no faults"
     channel = CHANNEL_TEXT[bounds.channel]
-    return f"any number of processes and {bounds.dests}s, {channel}, {SELF_TEXT[bounds.self_addressed]}, {faults}"
+    scope = f"exactly {size} processes and any number of" if size else "any number of processes and"
+    return f"{scope} {bounds.dests}s, {channel}, {SELF_TEXT[bounds.self_addressed]}, {faults}"
 
 
 def describe_bounds(bounds: Bounds, scenario: str | None = None) -> str:

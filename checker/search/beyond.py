@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from precede.checker.core.bounds import MAX_SENDS, Bounds
 from precede.checker.core.external import ProgramError
 from precede.checker.core.limits import LimitMonitor, Limits
+from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.problem_options import read_declarations
 from precede.checker.core.properties import depends_on_quiescence, property_name
@@ -142,7 +143,8 @@ class _Sampler:
         self._declared = read_declarations(self._loaded.model)
         if "processes" in self._declared:
             processes = [count for count in processes if bounds.processes < count <= self._declared["processes"]]
-        if bounds.groups or self._loaded.check_defaults:  # a default setting is chosen for one number of processes
+        # A default setting is chosen for one number of processes.
+        if bounds.groups or self._loaded.check_defaults or self._loaded.size:
             processes = []
         self._processes = sorted({bounds.processes, *processes})
         self._calls_for = cache(lambda count: MeteredCalls(self._loaded, self._bounds_for(count)))
@@ -216,14 +218,7 @@ class _Sampler:
         return True
 
     def _can_run(self, processes: int) -> bool:
-        try:
-            _take_simplest_run(Run(calls := self._calls_for(processes), calls.bounds))
-        except ImpureModel:
-            return True
-        except (ModelError, ProgramError) as error:
-            _discard(error)
-            return False
-        return True
+        return can_run(self._calls_for(processes))
 
     def _limit_shrinking(self) -> float:
         """Return the steps that shrinking may take. Each costs about as much as one of the run that has failed."""
@@ -274,6 +269,18 @@ class _Sampler:
         if size.processes < own.processes <= search.bounds.processes and size.sends <= own.sends:
             run = replace(shrinker, fixed_calls=CachedCalls(self._loaded, search.bounds)).shrink(whole)
         self.samples.violation = record_found_run(self._loaded, run, item, BEYOND_SOURCE)
+
+
+def can_run(calls: ModelCalls) -> bool:
+    """Return whether the model is made for the processes of its bounds: it raises no error in the simplest run."""
+    try:
+        _take_simplest_run(Run(calls, calls.bounds))
+    except ImpureModel:
+        return True
+    except (ModelError, ProgramError) as error:
+        _discard(error)
+        return False
+    return True
 
 
 def _take_simplest_run(run: Run) -> None:

@@ -280,6 +280,14 @@ def test_prove_asks_for_the_exercises_own_properties(case):
 
 
 @pytest.mark.slow
+def test_a_proof_for_one_size_solves_no_exercise():
+    start = "    def start(self, me, processes):\n"
+    for_two = {start: f"    processes = 2\n{start}        assert processes == 2\n"}
+    answer = submit("vector", edit("vector", SOLUTIONS["vector"] | for_two), "prove")
+    assert (answer.verdict, answer.outputs[0].result["verdict"]) == ("Not solved", "proved")
+
+
+@pytest.mark.slow
 def test_an_endless_loop_over_the_buffer_is_stopped_and_gets_its_page():
     source = (Path(__file__).parents[1] / "cases/pages/e4_while_buffer.py").read_text("utf-8")
     exercise = EXERCISES["holdback"]

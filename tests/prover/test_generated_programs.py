@@ -11,7 +11,14 @@ from hypothesis import note
 
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from tests.common.fixtures.loop_programs import short_loops
-from tests.common.fixtures.python_programs import PRELUDE, buffer_models, function_source, functions
+from tests.common.fixtures.python_programs import (
+    PRELUDE,
+    buffer_models,
+    function_source,
+    functions,
+    sized_functions,
+    with_literal_size,
+)
 from tests.common.oracles.cpython_comparison import compare_function, compare_model
 from tests.common.support.fuzzing import check_examples
 
@@ -19,6 +26,8 @@ GENERATORS = {
     "functions": (functions(), compare_function),
     "models": (buffer_models(), compare_model),
     "loops": (short_loops(), compare_function),
+    "sized": (sized_functions(), compare_function),
+    "literal size": (functions().map(with_literal_size), compare_function),
 }
 MIN_SHARE = 0.3
 """The share of the functions that must be translated and compared, so that refusing everything does not pass."""
@@ -62,6 +71,20 @@ def test_an_obligation_fails_on_each_input_on_which_a_loop_never_ends():
 def test_generated_functions_agree_with_cpython():
     counts = compare_programs("functions", 300, 4, inputs=6)
     assert counts["compared"] >= MIN_SHARE * counts["programs"] and counts["inputs: error predicted"], counts
+
+
+@pytest.mark.fuzz
+@pytest.mark.every_change
+@pytest.mark.parametrize(("kind", "examples", "size"), [("sized", 200, 3), ("sized", 40, 2), ("literal size", 40, 3)])
+def test_programs_that_are_translated_for_one_size_agree_with_cpython(kind, examples, size):
+    counts = compare_programs(kind, examples, 6, inputs=3, size=size)
+    assert counts["compared"] >= MIN_SHARE / 2 * counts["programs"] and counts["inputs: equal"], counts
+
+
+@pytest.mark.parametrize("rows", ["[[0] * 3] * 3", "[[0, 0, 0]] * 3", "[row, row, row]", "{0: row, 1: row, 2: row}"])
+def test_rows_that_are_one_list_stay_one_in_a_translation_for_one_size(rows):
+    source = function_source(f"row = [0, 0, 0]\nrows = {rows}\nrows[i - 1][-1] = 7\nreturn [row, rows]")
+    assert compare_function(source, Random(1), inputs=3, size=3) == {"equal": 3}
 
 
 @pytest.mark.fuzz

@@ -12,6 +12,7 @@ from precede.checker.cli import run
 from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants.explanation import remedies
 from precede.checker.prover.invariants.explanation.hint_synthesis import fit_line
+from precede.checker.prover.invariants.ghost_counters.strategy import create_ghost_strategy
 from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.invariants.theorem import load_hints
 from tests.common.support.platforms import split_command
@@ -61,8 +62,23 @@ def test_an_unknown_cause_blames_no_variable_and_a_false_hint_is_not_offered(mon
     assert (found.failure["step"], code_at(found.failure)) == ("receive", "if self.is_ready(node, packet):")
     assert (found.remedy["kind"], found.remedy["variable"]) == ("search", None)
     assert found.remedy["line"] is None and found.failure["text"] in found.remedy["text"]
+    assert "does not know why" in found.remedy["text"]
     (clock, _), (needs,) = values_of("clock", found.failure), values_of("control", found.failure)
     assert len(clock) == 2 and all(needed <= had for needed, had in zip(needs, clock, strict=True))
+
+
+@pytest.mark.slow
+def test_the_variables_without_a_meaning_are_named_if_others_have_one():
+    assert "has found no exact meaning for sums, control." in leave_open("HalfTriangular").remedy["text"]
+
+
+@pytest.mark.slow
+def test_a_numbered_collection_in_a_packet_is_a_named_limit_if_signals_wait():
+    capped, plain = (
+        create_ghost_strategy(build_problem(model), lambda text: None).find_known_limit()
+        for model in (str(FILE.with_name("capped_jang.py")), "sa")
+    )
+    assert capped.startswith("`receive` tests control[2], a collection that is keyed by numbers") and plain is None
 
 
 @pytest.mark.slow

@@ -1,9 +1,11 @@
 """The proof checker believes nothing that the search for an invariant proposes."""
 
+from contextlib import nullcontext
 from dataclasses import replace
 
 import pytest
 
+from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.trusted.condition_solver import ConditionSolver
 from precede.checker.prover.trusted.proof_checker import InvalidProof, ProofChecker
@@ -15,6 +17,7 @@ from precede.checker.prover.trusted.theories.base.axioms import COPY_PAST, STATE
 from precede.checker.prover.trusted.theories.base.conditions import DirectConditions
 from precede.checker.prover.trusted.theories.components import find_components
 from precede.checker.prover.trusted.theories.theory import Conjunct
+from precede.checker.support.errors import UsageError
 from precede.models.catalog import CATALOG
 
 pytestmark = pytest.mark.every_change
@@ -103,6 +106,21 @@ def test_a_users_property_must_be_in_the_invariant(problem, solver, invariant):
 def test_a_conjunct_may_read_only_its_own_subject(problem, solver, invariant, holder, formula):
     with pytest.raises(InvalidProof, match="outside its subject"):
         check(create_checker(problem, solver), "CausalOrder", [*invariant, Conjunct(holder, formula, "it cheats")])
+
+
+@pytest.mark.parametrize(("proved", "asked"), [(3, None), (3, 4), (2, 3), (None, 3), (3, 3)])
+def test_the_theory_must_be_that_of_the_problems_size(proved, asked, problem, invariant):
+    bounds = replace(problem.bounds, processes=asked or proved)
+    other = replace(problem, calls=ModelCalls(replace(problem.calls.loaded, size=asked), bounds), bounds=bounds)
+    theory = DirectConditions(translate_direct(problem.calls.model, proved), bounds)
+    checker = create_checker(other, ConditionSolver(theory, lambda text: None))
+    with nullcontext() if proved == asked else pytest.raises(InvalidProof, match="does not cover"):
+        assert check(checker, "CausalOrder", invariant) is None
+
+
+def test_a_model_of_one_size_is_called_with_no_other(problem):
+    with pytest.raises(UsageError, match="made for 4 processes, and not for 3"):
+        ModelCalls(replace(problem.calls.loaded, size=4), problem.bounds)
 
 
 def test_the_theory_must_be_that_of_the_problems_channel(problem, solver, invariant):

@@ -61,7 +61,7 @@ def translate(row, monkeypatch):
     held, delivered = ("[]", "out") if kind in ("loop", "rule") else ("None", "[p.message]")
     module = load(MODEL.format(direct=kind == "direct", held=held, delivered=delivered, **parts), patch=monkeypatch)
     model = module.Snippet()
-    encoding = TRANSLATORS[kind](model)
+    encoding = TRANSLATORS[kind](model, size=row["size"]) if "size" in row else TRANSLATORS[kind](model)
     if hasattr(module, "holds"):
         (item,) = select_properties([module.holds], model, "Snippet")
         translate_user_property(item, model, encoding, row.get("weak_order", False))

@@ -121,6 +121,15 @@ def test_the_buffer_is_named_only_for_its_own_obstacles(model, is_buffer, is_dir
     assert ("hold-back buffer" in obstacle["what"], "direct = True" in obstacle["instead"]) == (is_buffer, is_direct)
 
 
+@pytest.mark.slow
+def test_the_printed_loop_without_enumerate_and_slices_is_proved(tmp_path):
+    advice = refuse(f"{CASES}/cut_by_slices.py")["instead"].splitlines()[-1]
+    head, _, remove = re.findall("`(.*?)`", advice)
+    source = re.sub("for i, held in enumerate.*", head, (CASES / "cut_by_slices.py").read_text())
+    (tmp_path / "removing.py").write_text(re.sub(r'state\["pending"\] = .*', remove, source))
+    assert prove(f"{tmp_path}/removing.py", sends=2, seeds=1).proved
+
+
 def follow(name, folder):
     """Write the model with the printed loop in place of the rest of `receive`, and return its name."""
     file, cls = name.split(":")

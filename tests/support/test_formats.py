@@ -51,7 +51,7 @@ def test_every_command_that_writes_json_is_among_these_tests():
         "MINIMAL_HEADER", "SILENCE", "TLC_SPEC", "TLA_TRACE",
         "VALIDATION", "RUNS", "PROOFS", "BOUNDED", "MINIMAL", "AUDIT", "EXPLORATION", "LEVEL", "QUERY", "GROWTH",
         "STUDY", "STUDY_CLAIMS", "STUDY_COMPARISON",
-        "SIMULATION", "THROUGHPUT", "VERDICTS", "SEEK", "SHRUNK", "THEOREM", "SEQUENCE_AUDIT",
+        "SIMULATION", "THROUGHPUT", "VERDICTS", "SEEK", "SHRUNK", "THEOREM", "SIZED_THEOREM", "SEQUENCE_AUDIT",
         "LIVE_RUN", "RUNTIME_BENCH", "AUDIT_BENCH", "LIBRARY_BENCH", "FOLLOWED_AUDIT", "WRITTEN_SPEC",
     }  # fmt: skip
     assert len(formats.list_formats()) == len(FORMATS)

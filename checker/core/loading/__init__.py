@@ -61,6 +61,8 @@ class LoadedModel:
     """The labelled steps in other files that calls are watched for. Only a check asks for that."""
     scope: Scope | None = field(default=None, compare=False, repr=False)
     """The modules of a model from a file. It must be current while the model's code runs."""
+    size: int | None = None
+    """In a proof for one number of processes, that number. No run may have another."""
 
     def __post_init__(self) -> None:
         if self.scope:

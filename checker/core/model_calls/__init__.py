@@ -80,8 +80,10 @@ class ModelCalls(RepeatedCalls):
     """
 
     def __init__(self, loaded: LoadedModel, bounds: Bounds) -> None:
-        """Raises UsageError when the model, with its readings, forbids the self-addressed messages of `bounds`."""
+        """Raises UsageError when the model, with its readings, forbids the processes or the self-sends of `bounds`."""
         super().__init__()
+        if loaded.size not in (None, bounds.processes):
+            raise UsageError(f"the model is made for {loaded.size} processes, and not for {bounds.processes}")
         self.loaded = loaded
         self.model: Model = loaded.model
         self.program = loaded.model if isinstance(loaded.model, ExternalProgram) else None

@@ -72,6 +72,7 @@ class Induction:
 
         def render() -> str:
             titles = [conjunct.text for conjunct in usable]
-            return render_terms(*theory.build_query(condition, usable), Vocabulary(encoding), titles)
+            scope = f"; for exactly {theory.size} processes\n" if theory.size else ""
+            return scope + render_terms(*theory.build_query(condition, usable), Vocabulary(encoding), titles)
 
         return Query(f"{condition.step}: {condition.text}", verdict, render)

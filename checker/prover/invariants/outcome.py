@@ -13,7 +13,7 @@ from rich.text import Text
 
 from precede.checker.core.job_result import JobResult
 from precede.checker.support.errors import HOLDS
-from precede.checker.support.formats import THEOREM
+from precede.checker.support.formats import SIZED_THEOREM, THEOREM
 from ..trusted.symexec.errors import Unsupported
 from .findings import ProofFindings
 from .report import format_report, list_restrictions
@@ -37,6 +37,11 @@ class Outcome(ProofFindings, JobResult):
             return HOLDS
         return super().exit_code
 
+    def count_proved(self) -> tuple[int, int]:
+        """Return how many properties are proved of the model, and of its delivery rule."""
+        rule = self.rule.proof if self.rule else None
+        return len(self.proved), 0 if rule is None else len(rule.proved)
+
     def lines(self) -> Iterator[str | Text]:
         """Yield the report for the terminal."""
         yield from filter(None, [self.hint])
@@ -46,11 +51,14 @@ class Outcome(ProofFindings, JobResult):
         """Return the versioned JSON object of `precede prove MODEL --json`."""
         loaded = self.question.calls.loaded  # the model, with its parameters and its readings of ambiguous steps
         obstacles = [self.outside, *self.outside.others] if self.outside else []
-        return THEOREM.document(
+        # A reader of THEOREM takes whatever is proved in it for any number of processes.
+        is_sized = self.question.size and any(self.count_proved())
+        return (SIZED_THEOREM if is_sized else THEOREM).document(
             model=loaded.name,
             readings=loaded.readings,
             settings={name: _setting_json(value) for name, value in loaded.settings.items()},
             bounds=self.question.bounds.as_json(),
+            size=self.question.size,
             verdict=self.verdict,
             exit_code=self.exit_code,
             stopped=self.stopped,

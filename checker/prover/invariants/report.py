@@ -31,6 +31,7 @@ from ..long_runs.result import LongRuns
 from ..trusted.assumptions import GENERAL_HYPOTHESES
 from ..trusted.symexec.translation.model_interface import CONTROL, SIGNAL, STATE
 from ..trusted.theories.theory import LIVENESS, REQUIRED, SYSTEM, Conjunct
+from .explanation.hold_back import BufferObstacle
 from .findings import ProofFindings
 from .rule.result import RuleResult
 
@@ -120,6 +121,8 @@ def _summarise_whole_model(outcome: ProofFindings, rule: RuleResult) -> Iterator
     if outcome.outside:
         where = "{}, line {}: ".format(*outcome.outside.place) if outcome.outside.place else ""
         yield f"unsupported: {where}{outcome.outside.what}"
+        if isinstance(outcome.outside, BufferObstacle) and outcome.outside.rewriting:
+            yield f"  {outcome.outside.rewriting}"
     else:
         yield from _format_property_table(outcome)
     if outcome.proved:
@@ -200,7 +203,7 @@ def _format_other_verdicts(outcome: ProofFindings) -> Iterator[str | Text]:
     if outcome.falsely_proved:
         yield f"\nZ3 had proved the property of the translated model; {INTERNAL_ERROR}"
     elif outcome.proved:
-        yield ""
+        yield f"\nfor exactly {size} processes" if (size := outcome.question.size) else ""
         yield from _format_property_table(outcome)
 
 
@@ -212,7 +215,7 @@ def _format_verdicts(outcome: ProofFindings) -> Iterator[str | Text]:
         yield from warning_lines(outcome.warnings)
     else:
         word = "proved" if outcome.verdict == Verdict.PROVED else "open: neither proved nor refuted"
-        scope = describe_proof_scope(bounds)
+        scope = describe_proof_scope(bounds, outcome.question.size)
         if outcome.question.calls.model.semantic:
             scope += ", ordering only messages that depend on each other"
         yield append_restrictions(f"{word} for {scope}", list_restrictions(outcome))

@@ -38,7 +38,7 @@ from ..long_runs.background import BackgroundRuns
 from ..long_runs.result import LongRuns
 from ..long_runs.workloads import plan_short_workloads
 from ..trusted.symexec.errors import UnprovableProperty
-from .base.sampling import Samples
+from .base.sampling import Samples, sized_bounds
 from .outcome import Outcome
 from .report import INTERNAL_ERROR
 
@@ -156,7 +156,7 @@ class Searches:
     def take_samples(self) -> None:
         """Take the runs that `precede check` samples beyond its bound. A violation in one saves the attempt at a proof.
 
-        An error is left to the later stages: the model may be made for certain sizes.
+        An error is left to the later stages. Raises ModelError if the model does not run with more processes at all.
         """
         from precede.checker.search.beyond import sample_beyond
 
@@ -171,6 +171,8 @@ class Searches:
             outcome.violation_code = violation_exit_code(trace.violation.property)
         else:
             raise_if_interrupted(samples.stopped)
+            if samples.refused_processes:
+                raise ModelError(*samples.restrictions)
 
     def run_short(self) -> None:
         """Look for a violation in a few cheap runs beyond the bound, which may save the attempt at a proof."""
@@ -182,7 +184,7 @@ class Searches:
                 outcome.question.calls, properties, on_progress=self.report_progress, unproved=outcome.names,
                 plan=plan_short_workloads,
             )  # fmt: skip
-            if runs.violations and all(map(self._can_start, TRIED_PROCESSES)):
+            if runs.violations and self._can_start():
                 self.short_runs = runs
 
     def start_background_runs(self) -> None:
@@ -240,15 +242,16 @@ class Searches:
         show, error = self.on_text, self.outcome.outside
         reason = f"no proof: {error.what}" if isinstance(error, UnprovableProperty) else "outside the provable subset"
         self.on_text = lambda text: show(f"{reason}; looking for a bug (Ctrl-C skips this): {text}")
-        if all(map(self._can_start, TRIED_PROCESSES)):
+        if self._can_start():
             self.find_counterexample()
         elif self.has_default_bound:
             self._search_all_runs(find_default_bounds(self.outcome.question), self._list_testable())
 
-    def _can_start(self, processes: int) -> bool:
-        bounds = replace(self.outcome.question.bounds, processes=processes)
+    def _can_start(self) -> bool:
+        """Return whether the model starts with each number of processes that the larger searches may take."""
         try:
-            Run(ModelCalls(self.loaded, bounds), bounds)
+            for bounds in sized_bounds(self.loaded, self.outcome.question.bounds, [(n, 1) for n in TRIED_PROCESSES]):
+                Run(ModelCalls(self.loaded, bounds), bounds)
         except ModelError:
             return False
         return True
@@ -276,8 +279,7 @@ class Searches:
         has_crashes = outcome.question.bounds.crashes > 0
         if not has_crashes:
             self._search_larger_bounds(unproved)
-        for processes, sends in SEARCH_BOUNDS:
-            bounds = replace(outcome.question.bounds, processes=processes, sends=sends, sends_per_process=None)
+        for bounds in sized_bounds(self.loaded, outcome.question.bounds, SEARCH_BOUNDS):
             self._search_guided_runs(bounds, unproved)
         has_stuck_call = outcome.long_runs is not None and outcome.long_runs.has_stuck_call  # it would be stuck again
         simulated = self._list_simulated()
@@ -296,9 +298,13 @@ class Searches:
     def _search_larger_bounds(self, properties: Properties) -> None:
         if self.has_default_bound:
             default = find_default_bounds(self.outcome.question)
-            self._search_all_runs(default, properties)
-            max_states = None if self.loaded.model.direct else INITIAL_STATE_LIMIT
-            self._search_all_runs(replace(default, processes=WIDE_PROCESSES, sends=WIDE_SENDS), properties, max_states)
+            size = self.loaded.size or default.processes
+            if size <= default.processes:
+                self._search_all_runs(replace(default, processes=size), properties)
+            if self.loaded.size in (None, WIDE_PROCESSES):
+                wide = replace(default, processes=WIDE_PROCESSES, sends=WIDE_SENDS)
+                max_states = None if self.loaded.model.direct else INITIAL_STATE_LIMIT
+                self._search_all_runs(wide, properties, max_states)
 
     def _search_all_runs(self, bounds: Bounds, properties: Properties, max_states: int | None = None) -> None:
         """Model-check a larger bound, as far as a brief search gets."""

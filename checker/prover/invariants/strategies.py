@@ -117,8 +117,8 @@ def _translate_model(problem: Problem) -> SymbolicAlgorithm | SymbolicProtocol:
     model = problem.calls.loaded.model
     if model.direct:
         with defer_signals():  # these are the operating system's: Ctrl-C must not get lost while formulas are built
-            return translate_direct(model)
+            return translate_direct(model, problem.size)
     # Random runs tell whether a message reaches a process in several packets, or inside that of another (`batches`).
     traffic = observe_traffic(problem.calls.loaded, problem.bounds)
     with defer_signals():
-        return translate_indirect(model, problem.bounds.dests, traffic)
+        return translate_indirect(model, problem.bounds.dests, traffic, problem.size)

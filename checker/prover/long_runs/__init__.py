@@ -33,7 +33,7 @@ from .monitor import Violation, reads_past
 from .result import OUT_OF_TIME, OUT_OF_WORK, REFUSED_SENDS, STUCK_CALL, UNDELIVERED, LongRuns, RunSize
 from .simulator import Simulator
 from .work import WORK_PER_SECOND, WorkMeter
-from .workloads import Workload, plan_crash_workloads, plan_workloads
+from .workloads import Workload, fit_workloads, plan_crash_workloads, plan_workloads
 
 CALL_GRACE_SECONDS = 10.0
 """Processor time that one call may take beyond the limit of its whole run, so that a slow step is still checked."""
@@ -67,6 +67,8 @@ def run_long(
     result = LongRuns(sampled=[property_name(item) for item in properties if reads_past(item)])
     with_crashes = plan_crash_workloads() if calls.bounds.crashes else []
     planned = plan(code.constants) if plan else [*with_crashes, *plan_workloads(code.constants)]
+    if calls.loaded.size:
+        planned = fit_workloads(planned, calls.loaded.size)
     workloads = [workload._replace(budget=workload.budget * effort) for workload in planned]
     remaining = list(properties)
     while workloads and remaining:

@@ -84,6 +84,12 @@ def plan_crash_workloads() -> list[Workload]:
     return [Workload("crashes", processes, crashes, BUDGET / 2) for processes in CRASH_SIZES]
 
 
+def fit_workloads(workloads: Sequence[Workload], processes: int) -> list[Workload]:
+    """Return the workloads with this number of processes, without repetitions and those that need a third one."""
+    possible = (one for one in workloads if processes > 2 or one.processes == 2 or one.name == "random traffic")
+    return list(dict.fromkeys(one._replace(processes=processes) for one in possible))
+
+
 def stream(run: Simulator, messages: int) -> Sends:
     """Send from process 1 to 2, and let the system settle after each message, so that no later one can rescue it."""
     for _ in range(messages):
@@ -110,7 +116,7 @@ def random_traffic(run: Simulator, messages: int) -> Sends:
         sender, *others = random.sample(active, len(active))
         is_broadcast = number % 16 == 7  # rare, because broadcasts make most control information obsolete
         yield sender, [*others, *run.processes] if is_broadcast else others[: random.randint(1, 3)]
-        run.advance(random.sample(active, 3))
+        run.advance(random.sample(active, min(3, len(active))))
 
 
 def burst(run: Simulator, messages: int) -> Sends:

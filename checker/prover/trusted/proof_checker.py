@@ -3,7 +3,7 @@
 The search in `prover/invariants` proposes an invariant, which is a list of formulas (conjuncts). Nothing about that
 proposal is believed. For each property, `ProofChecker.check` requires:
 
-1. The theory covers this model, its channels and its properties.
+1. The theory covers this model, its number of processes, its channels and its properties.
 2. CausalOrder is proved already, if the theory assumes it of earlier deliveries.
 3. Each conjunct speaks only of its own subject: one process, one packet, or the whole system.
 4. A property that is itself a formula about states or packets, as a user's is, is among the conjuncts.

@@ -14,7 +14,7 @@ from __future__ import annotations
 from .analyses import ABLATION, ASSUMPTIONS, AUDIT_BENCH, BENCH, COMPARE, GROWTH, LIBRARY_BENCH, SILENCE, SIZES
 from .audit import AUDIT, FOLLOWED_AUDIT, SEQUENCE_AUDIT
 from .common import Format
-from .proofs import BOUNDED, MINIMAL, MINIMAL_HEADER, PROOFS, THEOREM
+from .proofs import BOUNDED, MINIMAL, MINIMAL_HEADER, PROOFS, SIZED_THEOREM, THEOREM
 from .results import DEMO, LIST, RESULT, SEEK, SHRUNK
 from .runtime import LIVE_RUN, RUNTIME_BENCH
 from .spark_exploration import EXPLORATION, LEVEL, QUERY
@@ -52,6 +52,7 @@ __all__ = [
     "SHRUNK",
     "SILENCE",
     "SIMULATION",
+    "SIZED_THEOREM",
     "SIZES",
     "STUDY",
     "STUDY_CLAIMS",

@@ -77,6 +77,7 @@ class ResultAttributes:
     settings: Any
     shortest: Any
     signals: Any
+    size: Any
     states: Any
     steps: Any
     stopped: Any

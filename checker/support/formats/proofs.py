@@ -1,6 +1,6 @@
 """The JSON formats of the commands that use the solver Z3.
 
-- `PROOFS` is for `prove CLAIM`, and `THEOREM` for `prove MODEL`.
+- `PROOFS` is for `prove CLAIM`, and `THEOREM` for `prove MODEL`; `SIZED_THEOREM` if it proves something for one size.
 - `BOUNDED` is for `check --engine z3`.
 - `MINIMAL` is for `minimal` of a model that declares its facts, and `MINIMAL_HEADER` for that of any other.
 """
@@ -206,9 +206,14 @@ THEOREM = Format(
         **MODEL_FIELDS,
         "settings": (dict[str, int | list[list[int]]], "the parameters that were set, by name"),
         **BOUNDS_FIELDS,
+        "size": (
+            Added[int | None],
+            "the only number of processes that was tried, or null for any; if something is proved for one number, the "
+            "format is precede-sized-theorem",
+        ),
         "verdict": (
             Literal["proved", "violated", "open", "outside the subset"],
-            "proved, violated, open or outside the subset; a proof is about any number of processes and sends",
+            "proved, violated, open or outside the subset; a proof is about any number of sends",
         ),
         "exit_code": (int, "that of `precede prove`"),
         "stopped": (str | None, "what ended the attempt early, or null"),
@@ -258,7 +263,7 @@ THEOREM = Format(
             "what is known of the delivery rule of a model with a buffer that is open or unsupported; else null",
         ),
         "rule.buffer": (str, "the field that holds the waiting packets; its code is not proved"),
-        "rule.proved": (list[str], "the properties that are proved of the rule, for any number of processes and sends"),
+        "rule.proved": (list[str], "the properties that are proved of the rule, for the same processes and sends"),
         "rule.reason": (str | None, "why the rule, or one of its properties, is not proved; or null"),
         "rule.direct_model": (str | None, "how to write a proved rule as a model of its own"),
         "rule.channel": (str | None, "the channel that the proof of the rule assumes"),
@@ -335,5 +340,14 @@ THEOREM = Format(
         "global_states": (int, "the same for global states, with one send less; 0 for a direct model"),
         "seconds": (float, "time of the whole attempt"),
         **RESTRICTION_FIELDS,
+    },
+)
+
+SIZED_THEOREM = Format(
+    "precede-sized-theorem",
+    1,
+    {
+        **{path: (THEOREM.types[path], description) for path, description in THEOREM.fields.items()},
+        "size": (int, "the only number of processes for which the properties are proved"),
     },
 )

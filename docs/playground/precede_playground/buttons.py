@@ -111,6 +111,8 @@ def _prove_exercise(terminal: Terminal, exercise: Exercise, model: str) -> Answe
     # `prove` adds CausalOrder if the model claims it, and a model without `claims` of its own does.
     with replace_attribute(Model, "claims", tuple(exercise.properties)):
         proof = _describe_output(terminal.run(["prove", model, *exercise.proof, "--open"]))
+    if proof.kind == "good" and (size := proof.outputs[0].result["size"]):
+        return Answer("open", "Not solved", proof.outputs, f"The exercise is for any number of processes, not {size}.")
     if proof.kind == "good" and exercise.property_files:  # the proof says nothing of these properties
         checked = _check_bounds(terminal, exercise, model)
         return proof if checked.kind == "good" else checked
@@ -118,9 +120,10 @@ def _prove_exercise(terminal: Terminal, exercise: Exercise, model: str) -> Answe
 
 
 def _describe_output(output: Output) -> Answer:
-    is_proof = output.result.get("format") == "precede-theorem"
+    is_proof = output.result.get("format") in ("precede-theorem", "precede-sized-theorem")
     if is_proof and output.code == HOLDS:
-        return Answer("good", "Proved", [output])
+        size = output.result["size"]
+        return Answer("good", f"Proved for {size} processes" if size else "Proved", [output])
     sentence = describe_unproved(output.result) if is_proof else ""
     if output.code in VIOLATION_CODES:
         return Answer("bad", "Violated", [output], sentence)
@@ -143,11 +146,12 @@ def describe_unproved(theorem: dict[str, Any]) -> str:
     def list_names(verdict: Verdict) -> list[str]:
         return [name for name, result in theorem["properties"].items() if result["verdict"] == verdict]
 
+    scope = f"exactly {size}" if (size := theorem.get("size")) else "any number of"
     if violated := list_names(Verdict.VIOLATED):
         return f"A run violates {join_with_and(violated)}, so no proof of this model exists."
     if (rule := theorem.get("rule")) and rule["proved"]:
         buffer = "departs from it in a run" if rule["difference"] else "is not proved"
-        properties = join_with_and(rule["proved"])
+        properties = join_with_and(rule["proved"]) + (f" for {scope} processes" if size else "")
         return f"The delivery rule is proved to keep {properties}, but the code for the buffer {buffer}."
     if theorem["outside"]:
         line = theorem["outside"]["line"]
@@ -155,7 +159,7 @@ def describe_unproved(theorem: dict[str, Any]) -> str:
     else:
         reason = "the attempt was stopped" if theorem["stopped"] else "the prover found no invariant that suffices"
     proved = list_names(Verdict.PROVED)
-    shown = f"{_join_with_verb(proved)} proved for any number of processes; " if proved else ""
+    shown = f"{_join_with_verb(proved)} proved for {scope} processes; " if proved else ""
     undecided = list_names(Verdict.OPEN) or ["the model"]
     return f"{shown}{_join_with_verb(undecided)} neither proved nor refuted, because {reason}."
 

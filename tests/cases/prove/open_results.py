@@ -110,5 +110,27 @@ class Unordered(Model):
         return Step(state, delivered=[packet.message])
 
 
+class HalfTriangular(Model):
+    """Correct; it counts its messages, but orders them by the sums of their numbers."""
+    load = "broadcast"
+
+    def start(self, me, processes):
+        return {"counts": [0] * processes, "sums": [0] * processes}
+
+    def tick(self, state, message):
+        state["counts"][message.sender - 1] += 1
+        state["sums"][message.sender - 1] += state["counts"][message.sender - 1]
+
+    def send(self, state, message):
+        needs = tuple(state["sums"])
+        self.tick(state, message)
+        return Step(state, [Packet(message.sender, d, message, needs) for d in message.dests])
+
+    def receive(self, state, packet):
+        if all(a <= b for a, b in zip(packet.control, state["sums"])):
+            self.tick(state, packet.message)
+            return Step(state, delivered=[packet.message])
+
+
 def is_never_five(state):
     return state["weight"] != 5

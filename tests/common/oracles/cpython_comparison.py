@@ -26,6 +26,7 @@ from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.smt.evaluation import Interpretation
 from precede.checker.prover.trusted.smt.terms import DEST
 from precede.checker.prover.trusted.symexec import values as sym
+from precede.checker.prover.trusted.symexec.context import Translation
 from precede.checker.prover.trusted.symexec.encoding import shapes
 from precede.checker.prover.trusted.symexec.encoding.concrete import field_values
 from precede.checker.prover.trusted.symexec.encoding.shapes import Entries, Fields, Fixed, Scalar, Vector
@@ -129,9 +130,9 @@ class IntegerRecorder(ast.NodeTransformer):
         return sorted(self.seen)
 
 
-def random_arguments(random):
+def random_arguments(random, size=None):
     """Return random Python values of the types in `ARGUMENTS`."""
-    n, numbers = random.choice([1, 2, 2, 3, 3, 4, 8]), random.sample(NUMBERS, random.choice([2, 3, 5]))
+    n, numbers = size or random.choice([1, 2, 2, 3, 3, 4, 8]), random.sample(NUMBERS, random.choice([2, 3, 5]))
     everyone = range(1, n + 1)
     V, W, *M = (tuple(random.choices(numbers, k=n)) for _ in range(n + 2))
     pairs = list(product(everyone, numbers))
@@ -226,12 +227,14 @@ def collection_matches(value, actual, interpretation, assignment, typed):
     return True
 
 
-def compare_function(source, random, inputs=12, by_paths=False):
+def compare_function(source, random, inputs=12, by_paths=False, size=None):
     """Count the outcomes of the function `code` on random inputs. Raises Unsupported; AssertionError on a mismatch.
 
-    `by_paths` executes it as a delivery rule is executed, with the process i for the sender.
+    `by_paths` executes it as a delivery rule is executed, with the process i for the sender. With a `size`, it is
+    translated and run for only that number of processes.
     """
-    code, run = load(source).code, create_evaluator(SymbolicProtocol(), ("generated.py", 1), QueueScans())
+    protocol = SymbolicProtocol(translation=Translation(size))
+    code, run = load(source).code, create_evaluator(protocol, ("generated.py", 1), QueueScans())
     symbolic = list(shapes.arbitrary_value(ARGUMENTS, "in").items)
     if by_paths:
         value = follow_paths(run, lambda one: one.call(code, symbolic, {}), smt.process_of(symbolic[1]))
@@ -245,7 +248,7 @@ def compare_function(source, random, inputs=12, by_paths=False):
     handler = SimpleNamespace(obligations=run.obligations, choices=run.head_choices.made.values())
     recorder, outcomes = IntegerRecorder(source), Counter()
     for _ in range(inputs):
-        tabulate(ARGUMENTS, arguments := random_arguments(random), "in", tables := {})
+        tabulate(ARGUMENTS, arguments := random_arguments(random, size), "in", tables := {})
         interpretation = Interpretation(arguments[0], recorder.integers(arguments), tables, {ME: 1})
         interpretation.tables = MeteredTables(interpretation.tables)
         try:

@@ -58,9 +58,12 @@ class Samples(Tally):
         self.runs.setdefault(seed, []).append(sample)
 
 
-def sized_bounds(bounds: Bounds, sizes: Sequence[tuple[int, int]]) -> list[Bounds]:
-    """Return `bounds` with each (processes, sends). The index of a random run in such a list is its seed."""
-    return [replace(bounds, processes=processes, sends=sends, sends_per_process=None) for processes, sends in sizes]
+def sized_bounds(loaded: LoadedModel, bounds: Bounds, sizes: Sequence[tuple[int, int]]) -> list[Bounds]:
+    """Return `bounds` with each (processes, sends), unless the model's size fixes the processes.
+
+    The index of a random run in such a list is its seed.
+    """
+    return [replace(bounds, processes=loaded.size or n, sends=sends, sends_per_process=None) for n, sends in sizes]
 
 
 def take_walks(
@@ -72,7 +75,7 @@ def take_walks(
     """
     # Each step offers all packets in transit again, and runs of one size begin alike, so most calls are known.
     get_calls = cache(partial(CachedCalls, loaded))
-    for seed, run_bounds in enumerate(sized_bounds(bounds, RUNS)):
+    for seed, run_bounds in enumerate(sized_bounds(loaded, bounds, RUNS)):
         walk = start(Run(get_calls(run_bounds), run_bounds), seed)
         try:
             while walk.step():

@@ -45,18 +45,20 @@ Encoding = TypeVar("Encoding", SymbolicAlgorithm, SymbolicProtocol)
 """A model as formulas: the first for one that delivers each packet as it receives it, the second for any other."""
 
 
-def translate_indirect(model: Model, load: str, traffic: Traffic, needs_loops: bool = False) -> SymbolicProtocol:
+def translate_indirect(
+    model: Model, load: str, traffic: Traffic, size: int | None = None, needs_loops: bool = False
+) -> SymbolicProtocol:
     """Translate a model that is not direct, in the simplest way that fits it. Raises Unsupported."""
     from ...trusted.symexec.loops.buffer_loops import translate_with_loops
     from ...trusted.symexec.translation.batches import translate_batch_method
 
     if traffic.batches:
-        return translate_protocol(model, load, translate_batch_method, traffic)
+        return translate_protocol(model, load, translate_batch_method, traffic, size)
     if not needs_loops:
         with suppress(Unsupported):
-            return translate_protocol(model, load, traffic=traffic)
+            return translate_protocol(model, load, traffic=traffic, size=size)
     # Each iteration of a loop over a buffer becomes a step of its own.
-    return translate_with_loops(model, load, traffic=traffic)
+    return translate_with_loops(model, load, traffic=traffic, size=size)
 
 
 class Strategy(ABC, Generic[Encoding]):
@@ -103,9 +105,10 @@ class Strategy(ABC, Generic[Encoding]):
 
     def _translate_again(self, model: Model) -> SymbolicAlgorithm | SymbolicProtocol:
         """Translate a model in the way that has led to `encoding`."""
+        size = self.problem.size
         if isinstance(self.encoding, SymbolicAlgorithm):
-            return translate_direct(model)
-        return translate_indirect(model, self.bounds.dests, self.encoding.traffic, bool(self.encoding.loops))
+            return translate_direct(model, size)
+        return translate_indirect(model, self.bounds.dests, self.encoding.traffic, size, bool(self.encoding.loops))
 
     def create_generators(self, samples: Samples, skipped: Sequence[str] = ()) -> list[CandidateGenerator]:
         """Create a candidate generator for each component of a state and a copy, except under the `skipped` paths."""

@@ -60,7 +60,7 @@ def compare_lowered(
             except Unsupported:  # as for a range that now skips numbers: there are no formulas to compare
                 continue
             try:
-                for processes in RUNS:
+                for processes in (fuzzer.encoding.translation.size or count for count in RUNS):
                     start, others = Call("start", 1, processes), [2, processes - 1, processes]
                     fuzzer.run_from(start, others, length=RUN_LENGTH, work=STAGE_WORK)
             except Unsupported as error:

@@ -48,14 +48,19 @@ class FailureAnalysis:
         self.threshold, self.state = self._find_threshold(conditions) or (None, self._find_state(conditions))
         self.condition = self.state.condition if self.state else goal
 
+    def _fit(self, *sizes: Size) -> Sequence[Size]:
+        """Return the sizes; in a proof for one number of processes, only the first, with that number."""
+        fixed = self.outcome.question.size
+        return [sizes[0]._replace(processes=tuple(range(1, fixed + 1)))] if fixed else sizes
+
     def _find_threshold(self, conditions: Sequence[Condition]) -> tuple[int, SmallState] | None:
         """Return a constant, and a state near it that breaks a condition which holds for small numbers."""
         for condition in [one for one in conditions if _find_large_constants(one)][:MAX_CONDITIONS]:
-            if self.finder.is_false(condition, PAIR) or self.finder.is_false(condition, TRIPLE):
+            if any(self.finder.is_false(condition, size) for size in self._fit(PAIR, TRIPLE)):
                 continue
             for constant in _find_large_constants(condition)[:MAX_CONSTANTS]:
                 near = (0, 1, constant - 1, constant, constant + 1, constant + 2)
-                for size in (Size((1, 2), near), Size((1, constant, constant + 1)), Size((1, 2, 3), near)):
+                for size in self._fit(Size((1, 2), near), Size((1, constant, constant + 1)), Size((1, 2, 3), near)):
                     if state := self.finder.find_state(condition, size):
                         return constant, state
         return None
@@ -67,7 +72,7 @@ class FailureAnalysis:
         numbers = {int(x) for sample in first_sample for table in sample.tables.values() for x in table.values()}
         three_largest = sorted(numbers)[-3:]
         wider = Size((1, 2), tuple(sorted({*range(-3, 4), *three_largest})))
-        for sizes in ((PAIR, TRIPLE), (wider,)):
+        for sizes in (self._fit(PAIR, TRIPLE), self._fit(wider)):
             for condition, size in product(conditions[:MAX_CONDITIONS], sizes):
                 if state := self.finder.find_state(condition, size):
                     return state
@@ -111,11 +116,15 @@ class FailureAnalysis:
     def find_undetermined(self) -> list[Variable]:
         """Return the variables that the condition reads, or that flow into those, which no candidate determines."""
         determined = {symbol for conjunct in self.finder.candidates for symbol in _find_determined(conjunct)}
+        return self.select_numeric(self._find_relevant_symbols() - determined)
+
+    def select_numeric(self, symbols: Iterable[Symbol]) -> list[Variable]:
+        """Return the model's variables among these functions that hold numbers, or are keyed by them."""
         # The causal past does not determine a buffer, and need not: clauses about the whole system describe it.
         buffers = find_buffers(self.induction.strategy.encoding.state)
         return [
             variable
-            for variable in self.select_variables(self._find_relevant_symbols() - determined)
+            for variable in self.select_variables(symbols)
             if INT in (variable.symbol.sort, *variable.symbol.takes)
             and not f"{variable.symbol.name}.".startswith(buffers)
         ]

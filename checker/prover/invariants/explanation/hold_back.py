@@ -27,13 +27,16 @@ from ..rule.buffer_search import Field, Observations, name_field, name_parameter
 from .diagnosis import Failure
 
 
-class _BufferObstacle(Unsupported):
+class BufferObstacle(Unsupported):
     """The obstacle with which a refusal leads."""
+
+    rewriting: str | None = None
+    """A small change that removes it, and keeps the loop."""
 
 
 def explain_refusal(error: Unsupported, problem: Problem) -> Unsupported:
     """Return the refusal with all obstacles. One of the buffer comes first, unless no rewrite will be translated."""
-    if isinstance(error, _BufferObstacle):  # a proof under wider assumptions has explained it
+    if isinstance(error, BufferObstacle):  # a proof under wider assumptions has explained it
         return error
     model = problem.calls.loaded.model
     error = add_other_obstacles(error, model)
@@ -42,7 +45,7 @@ def explain_refusal(error: Unsupported, problem: Problem) -> Unsupported:
         return error
     seen = Observations() if model.direct else observe_runs(problem)
     buffer = seen.find_buffer()
-    code = _BufferCode(model, buffer, seen.initial.get(buffer)) if buffer else None
+    code = _BufferCode(problem, buffer, seen.initial.get(buffer)) if buffer else None
     of_buffer = list(filter(code.has_obstacle, obstacles)) if code else []
     for obstacle in obstacles:
         if obstacle not in of_buffer:
@@ -52,8 +55,9 @@ def explain_refusal(error: Unsupported, problem: Problem) -> Unsupported:
         return error
     first = of_buffer[0]
     name = name_field(model, buffer)
-    lead = _BufferObstacle(f"the hold-back buffer {name} is an obstacle ({first.what})", first.instead)
-    lead.place = code.locate(first)
+    lead = BufferObstacle(f"the hold-back buffer {name} is an obstacle ({first.what})", first.instead)
+    lead.place, lead.rewriting = code.locate(first), code.rewrite_slices(first)
+    lead.instead = first.instead = lead.rewriting or first.instead
     if seen.can_be_direct:
         loop_advice = [] if first.instead == NOT_COVERED else [f"  Or keep a loop: {first.instead}"]
         lead.instead = "\n".join([*_write_direct_model(problem, name, code.list_other_users()), *loop_advice])
@@ -78,7 +82,7 @@ def explain_open_proof(failure: Failure, limit: str | None, problem: Problem) ->
     model, condition = problem.calls.loaded.model, failure.condition
     if model.direct or not (buffer := (seen := observe_runs(problem)).find_buffer()) or not seen.can_be_direct:
         return None
-    code = _BufferCode(model, buffer, seen.initial.get(buffer))
+    code = _BufferCode(problem, buffer, seen.initial.get(buffer))
     if condition.step not in (*ITERATION_STEPS, "internal") and not code.is_named_in(f"{condition.text} {limit}"):
         return None
     advice = advise_direct_model(problem, buffer, seen)
@@ -88,7 +92,7 @@ def explain_open_proof(failure: Failure, limit: str | None, problem: Problem) ->
 def advise_direct_model(problem: Problem, buffer: Field, seen: Observations) -> str:
     """Return the advice to write the model without this buffer."""
     model = problem.calls.loaded.model
-    code = _BufferCode(model, buffer, seen.initial.get(buffer))
+    code = _BufferCode(problem, buffer, seen.initial.get(buffer))
     return "\n".join(_write_direct_model(problem, name_field(model, buffer), code.list_other_users()))
 
 
@@ -123,9 +127,9 @@ class _BufferCode:
     or a helper that names one of these; or if it is in a loop that does, or in any `while` loop.
     """
 
-    def __init__(self, model: Model, buffer: Field, initial: Any) -> None:
-        self._model = model
-        functions = list_definitions(ModelCode([model]).definitions)
+    def __init__(self, problem: Problem, buffer: Field, initial: Any) -> None:
+        self._model, self._size = problem.calls.loaded.model, problem.size
+        functions = list_definitions(ModelCode([self._model]).definitions)
         self._files = {definition: function.__code__.co_filename for function, definition in functions}
         self._fields = {selector.strip(".[]'\"") for selector in buffer}
         self._names = {definition: set(self._fields) for definition in self._files}
@@ -186,6 +190,21 @@ class _BufferCode:
                     last = node.end_lineno if with_loops or not hasattr(node, "body") else None
                     yield from ((file, line) for line in range(node.lineno, (last or node.lineno) + 1))
 
+    def rewrite_slices(self, obstacle: Unsupported) -> str | None:
+        """Return the rewriting, if the obstacle is in a loop that uses `enumerate` only to cut its item out."""
+        file, line = obstacle.place or ("", 0)
+        nodes = (node for function, source in self._files.items() if source == file for node in ast.walk(function))
+        for loop in nodes:
+            match loop:
+                case ast.For(ast.Tuple([ast.Name(index), item]), ast.Call(ast.Name("enumerate"), [_], [])):
+                    if loop.lineno <= line <= (loop.end_lineno or 0) and (buffer := _find_cut_list(loop, index)):
+                        name = ast.unparse(item)
+                        return (
+                            f"write `for {name} in list({buffer}):` without `enumerate`, and `{buffer}.remove({name})` "
+                            "in place of the slices"
+                        )
+        return None
+
     def _is_about_whole_method(self, obstacle: Unsupported) -> bool:
         """Return whether no statement was to blame, as for the type of a value that is stored."""
         return obstacle.place in [source_location(getattr(self._model, name)) for name in HANDLERS]
@@ -198,7 +217,7 @@ class _BufferCode:
             return obstacle.place in set(self._list_lines(with_loops=False))
         if not self._is_about_whole_method(obstacle):
             return obstacle.place in set(self._list_lines(with_loops=True))
-        if obstacle.what in _list_without_receive(self._model):
+        if obstacle.what in _list_without_receive(self._model, self._size):
             return any(obstacle.what.startswith(f"a {name} ") for name in self._queue_types)
         return not overrides(self._model, "signal")  # else the types of the signals may be to blame
 
@@ -211,17 +230,28 @@ class _BufferCode:
         return min(later, default=obstacle.place)
 
 
+def _find_cut_list(loop: ast.For, index: str) -> str | None:
+    """Return the list of `xs = xs[:index] + xs[index + 1:]`, if that is the loop's list and its only use of `index`."""
+    reads = [node for part in loop.body for node in ast.walk(part) if isinstance(node, ast.Name) and node.id == index]
+    for node in ast.walk(loop):
+        if isinstance(node, ast.Assign) and len(reads) == 2:
+            name = ast.unparse(node.targets[0]).removesuffix("[:]")
+            if ast.unparse(node.value) == f"{name}[:{index}] + {name}[{index} + 1:]" and name in ast.unparse(loop.iter):
+                return name
+    return None
+
+
 def _deliver_at_once(model: Model, state: Any, packet: Packet) -> Step:
     return Step(state, delivered=[packet.message])
 
 
-def _list_without_receive(model: Model) -> list[str]:
+def _list_without_receive(model: Model, size: int | None) -> list[str]:
     """Return the obstacles that `start` and `send` have in a direct model too."""
     members = {"__slots__": (), "direct": True, "receive": _deliver_at_once, "internal": Model.internal}
     stub = copy(model)
     object.__setattr__(stub, "__class__", type(type(model).__name__, (type(model),), members))
     try:
-        translate_direct(stub)
+        translate_direct(stub, size)
     except Unsupported as error:
         return [obstacle.what for obstacle in (error, *error.others)]
     return []

@@ -131,7 +131,9 @@ def list_invariant(invariant: Sequence[Conjunct], induction: Induction, removed:
     formulas = [Formula(one.holder, one.text, format_formula(one.formula, vocabulary)) for one in conjuncts]
     symbols = {symbol for one in conjuncts for symbol in one.formula.symbols}
     # The notes: ranges of variables, conventions, remarks on the model's variables, and the strategy's own terms.
-    notes = list(_declare_variables(" ".join(one.formula for one in formulas)))
+    size = induction.theory.size
+    notes = [f"there are exactly n = {size} processes"] if size else []
+    notes += _declare_variables(" ".join(one.formula for one in formulas))
     for pattern, note in CONVENTIONS.items():
         if any(re.search(pattern, one.formula) for one in formulas):
             notes.append(note)

@@ -6,14 +6,16 @@ The first of these that applies is chosen:
 2. The condition is false only near a constant of the code: *search* beyond it, or *rewrite* it if no search gets there.
 3. A known limit of the theory applies, or a side condition of the translation fails: name it, with its line.
 4. No small state breaks the condition, and the search hit a resource limit: say so.
-5. Otherwise the cause is unknown: name the open condition, blame no variable, and advise to *search* a larger bound.
+5. Otherwise name the open condition, and advise to *search* a larger bound.
 
-No rewrite is sure to help in the cases 3 and 4, so they advise none.
+No rewrite is sure to help in the cases 3 and 4, so they advise none. With a limit of the theory, and in case 5, the
+text names the variables that no guess determines, unless these are all.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from precede.checker.core.bounds import MAX_PROCESSES, MAX_SENDS
@@ -44,15 +46,24 @@ def choose_remedy(analysis: FailureAnalysis, flags: Sequence[str], prove: Prove)
         return _pass_threshold(analysis, analysis.threshold, analysis.state, flags)
     if undetermined and (clock := _name_event_clock(analysis)):
         return clock
+    unexplained = _describe_undetermined(analysis, undetermined)
     if outcome.rewrite:
-        return _name_known_limit(analysis, outcome.rewrite)
+        limit = _name_known_limit(analysis, outcome.rewrite)
+        return replace(limit, text=f"{limit.text}. It {unexplained}") if unexplained else limit
     if analysis.is_side_condition():
         text = f"the proof cannot show that {analysis.condition.text}"
         return _name_limit(text, analysis.name_subject(), analysis.find_statement())
     if not analysis.state and outcome.hit_limit:
         return Remedy("effort", "the search for a proof ended at the resource limit of --effort", is_limit=True)
-    reason = f"precede finds no invariant with which to show that {analysis.condition.text}, and does not know why"
-    return suggest_larger_bound(outcome, flags, reason)
+    reason = f"precede finds no invariant with which to show that {analysis.condition.text}"
+    return suggest_larger_bound(outcome, flags, f"{reason}, and {unexplained or 'does not know why'}")
+
+
+def _describe_undetermined(analysis: FailureAnalysis, undetermined: Sequence[Variable]) -> str | None:
+    """Return a clause on the variables without an exact meaning. None if these are none or all, which tells nothing."""
+    names = dict.fromkeys(variable.name for variable in undetermined)
+    others = (one for one in analysis.select_numeric(analysis.induction.vocabulary.variables) if one.name not in names)
+    return f"has found no exact meaning for {', '.join(names)}" if names and any(others) else None
 
 
 def format_check_command(outcome: Outcome, flags: Sequence[str], processes: int, sends: int) -> str:
@@ -67,7 +78,7 @@ def suggest_larger_bound(outcome: Outcome, flags: Sequence[str], reason: str) ->
     bounds = outcome.question.bounds
     completed = (result.bounds for result in outcome.larger_checks if result.complete)
     sends = max([bounds.sends, *(larger.sends for larger in completed if not bounds.crashes)])
-    command = format_check_command(outcome, flags, max(bounds.processes, 3), sends + 1)
+    command = format_check_command(outcome, flags, outcome.question.size or max(bounds.processes, 3), sends + 1)
     return Remedy("search", f"{reason}. For more evidence without a proof, check all runs of the next bound", command)
 
 

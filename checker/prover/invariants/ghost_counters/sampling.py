@@ -195,7 +195,7 @@ def sample_with_counters(
     """
     samples = Samples({holder: [] for holder in (STATE, CONTROL, SIGNAL, SYSTEM)})
     signal_steps = 0
-    for seed, run_bounds in enumerate(sized_bounds(bounds, (*RUNS, *EXTRA_RUNS))):
+    for seed, run_bounds in enumerate(sized_bounds(loaded, bounds, (*RUNS, *EXTRA_RUNS))):
         if seed >= len(RUNS) and signal_steps >= MIN_SIGNAL_STEPS:
             break
         observer = GhostObserver(loaded, conditions, run_bounds)

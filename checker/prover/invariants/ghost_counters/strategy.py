@@ -19,9 +19,10 @@ from precede.checker.core.result import SendEvent
 from precede.models import Model
 from precede.proofs.framework.solver import defer_signals
 from ...trusted.smt.solver import is_valid
+from ...trusted.smt.terms import INT
 from ...trusted.symexec.errors import Unsupported
 from ...trusted.symexec.translation.handlers import SymbolicProtocol
-from ...trusted.symexec.translation.model_interface import SIGNAL, overrides
+from ...trusted.symexec.translation.model_interface import CONTROL, SIGNAL, overrides
 from ...trusted.symexec.translation.prompt_protocol import translate_prompt
 from ...trusted.theories.components import find_components
 from ...trusted.theories.ghost_counters.conditions import (
@@ -64,12 +65,24 @@ class GhostCounterStrategy(Strategy[SymbolicProtocol]):
         return sample_with_counters(self.loaded, self.conditions, self.bounds, self.on_progress)
 
     def _translate_again(self, model: Model) -> SymbolicProtocol:
-        return translate_prompt(model, self.bounds.dests)
+        return translate_prompt(model, self.bounds.dests, self.problem.size)
 
     def create_search(self, samples: Samples, hints: Sequence[Conjunct], budget: Budget) -> InvariantSearch:
         """Create the search among the templates that hold in the samples."""
         generator = GhostCandidateGenerator(self.conditions, samples.interpretations, self.on_progress)
         return InvariantSearch(self.conditions, [generator], hints, budget)
+
+    def find_known_limit(self) -> str | None:
+        """Return the known limit, if `receive` tests a collection of a packet that is keyed by numbers."""
+        protocol = self.encoding
+        tested = protocol.handler("receive").enabled.symbols
+        for component in find_components(protocol.control, CONTROL, CONTROL):
+            if INT in component.symbol.takes and component.symbol in tested and _may_refuse_signals(protocol):
+                return (
+                    f"`receive` tests {component.collection or component.text}, a collection that is keyed by numbers. "
+                    "If signals wait, precede guesses only counters, vectors and matrices in a packet"
+                )
+        return None
 
     def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
         """Yield whether the conjuncts hold after a shortest run to each global state within `sends` sends."""
@@ -98,7 +111,7 @@ def create_ghost_strategy(
         return None
     with defer_signals():  # those of the operating system: Ctrl-C must not strike in the middle of a call of Z3
         try:
-            protocol = translate_prompt(model, bounds.dests)
+            protocol = translate_prompt(model, bounds.dests, problem.size)
         except Unsupported as error:
             return error
         if not covers_protocol(protocol):
@@ -111,15 +124,19 @@ def _needs_counters(conditions: GhostConditions) -> bool:
     """Return whether ghost counters can help. Any other model is left to the general strategy."""
     protocol = conditions.protocol
     payload = [component for shape in protocol.signals for component in find_components(shape, SIGNAL, SIGNAL)]
-    signals_wait = any(handler.name == SIGNAL and not is_valid(handler.enabled) for handler in protocol.handlers)
+    signals_wait = _may_refuse_signals(protocol)
     has_loops = any(handler.name in ITERATION_STEPS for handler in protocol.handlers)  # or recursion
     carries_collections = any(component.symbol.takes for component in payload)
     return has_loops or carries_collections or bool(payload and (signals_wait or conditions.token))
 
 
+def _may_refuse_signals(protocol: SymbolicProtocol) -> bool:
+    return any(handler.name == SIGNAL and not is_valid(handler.enabled) for handler in protocol.handlers)
+
+
 def _seems_prompt(loaded: LoadedModel, bounds: Bounds) -> bool:
     """Test on a few random runs whether all copies leave in their send and are delivered on receipt."""
-    for seed, larger in enumerate(sized_bounds(bounds, COMPARED_RUNS[:4])):
+    for seed, larger in enumerate(sized_bounds(loaded, bounds, COMPARED_RUNS[:4])):
         observer = Observer(loaded, SymbolicProtocol(), larger)  # only its run is used, so it needs no formulas
         for event in random_events(observer, seed):
             step = observer.run.take(event)

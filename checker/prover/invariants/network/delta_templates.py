@@ -58,7 +58,7 @@ def extend_problem(
     with suppress(Unsupported):
         with defer_signals():  # Ctrl-C must not strike in the middle of a call of Z3
             if isinstance(original := encoding, SymbolicAlgorithm):
-                original = translate_protocol(loaded.model, bounds.dests)
+                original = translate_protocol(loaded.model, bounds.dests, size=problem.size)
             extended = None if original.loops else add_decoded_values(loaded.model, original, bounds.dests, channel)
         if extended and not has_groups(original.state, original.control):  # no set of processes is used as a key
             model, protocol = extended

@@ -81,8 +81,9 @@ class NetworkSearch(InvariantSearch):
         # Processes are symmetric, so two can be fixed. A relayed or own copy comes back to its sender, however.
         may_return = conditions.protocol.relays or conditions.self_addressed != "forbidden"
         fixed = {ME: 1} if may_return else {ME: 1, SENDER: 2}
-        self._scopes = [SmallScope(*size, fixed, budget.deadline) for size in SCOPES]
-        self._pair_scope = SmallScope(*PAIR_SCOPE, fixed, budget.deadline) if conditions.traffic.second_copies else None
+        self._scopes = [SmallScope(conditions.size or n, numbers, fixed, budget.deadline) for n, numbers in SCOPES]
+        needs_pair = conditions.traffic.second_copies and not conditions.size
+        self._pair_scope = SmallScope(*PAIR_SCOPE, fixed, budget.deadline) if needs_pair else None
         self._selector = _ClauseSelector(conditions, self.clauses, self.dropped, budget)
 
     def should_give_up(self) -> bool:

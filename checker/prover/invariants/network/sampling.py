@@ -96,7 +96,7 @@ def _classify(event: ReceiveEvent | InternalEvent) -> Hashable:
 def observe_traffic(loaded: LoadedModel, bounds: Bounds) -> Traffic:
     """Find out from a few random runs how the model's messages travel. A proof checks what it assumes of that."""
     second_copies = False
-    for seed, run_bounds in enumerate(sized_bounds(bounds, ((3, 6), (4, 5), (3, 8)))):  # (processes, sends)
+    for seed, run_bounds in enumerate(sized_bounds(loaded, bounds, ((3, 6), (4, 5), (3, 8)))):  # (processes, sends)
         observer = Observer(loaded, SymbolicProtocol(), run_bounds)  # an empty protocol: nothing is translated yet
         transmitted = set[tuple[Message, int]]()  # pairs (message, receiver), like `arrived`
         arrived = set[tuple[Message | None, int]]()
@@ -169,7 +169,7 @@ def sample_protocol(
     states = defaultdict[int, list[Tables]](list)  # the global states, by their number of processes
     # Runs of one size are forks of one observer. They share its model calls, of which only the first are repeated.
     start = cache(partial(observe, loaded, protocol))
-    for seed, run_bounds in enumerate(sized_bounds(bounds, runs)):
+    for seed, run_bounds in enumerate(sized_bounds(loaded, bounds, runs)):
         observer = start(run_bounds).fork()
         run = observer.run
         processes = run_bounds.processes
@@ -185,7 +185,7 @@ def sample_protocol(
                         samples.add(seed, CONTROL, interpret(protocol, processes, copy=CopyWithPast(packet, sent.past)))
     if protocol.signals and bounds.channel.startswith("fifo"):
         # The proof does not assume FIFO order for signals, so further runs remove the guesses that rely on it.
-        for seed, run_bounds in enumerate(sized_bounds(bounds, runs[len(COMPARED_RUNS) :: 2])):
+        for seed, run_bounds in enumerate(sized_bounds(loaded, bounds, runs[len(COMPARED_RUNS) :: 2])):
             on_progress("taking runs in which signals overtake")
             observer = observe(loaded, protocol, run_bounds, _OvertakingRun)
             states[run_bounds.processes] += _sample_overtaking_run(observer, seed)

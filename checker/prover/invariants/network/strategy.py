@@ -78,7 +78,9 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
             if protocol.loops or protocol.traffic.batches:
                 raise
             with defer_signals():  # delays Ctrl-C while Z3 runs; unrelated to the model's signals
-                protocol = translate_with_loops(self.loaded.model, self.bounds.dests, traffic=protocol.traffic)
+                protocol = translate_with_loops(
+                    self.loaded.model, self.bounds.dests, traffic=protocol.traffic, size=self.problem.size
+                )
             if not protocol.loops:
                 raise
         self.encoding = protocol

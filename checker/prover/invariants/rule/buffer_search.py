@@ -71,7 +71,7 @@ class Observations:
 def observe_runs(problem: Problem) -> Observations:
     """Watch the states of the model in a few random runs."""
     seen = Observations()
-    for seed, bounds in enumerate(sized_bounds(problem.bounds.without_faults(), RUNS)):
+    for seed, bounds in enumerate(sized_bounds(problem.calls.loaded, problem.bounds.without_faults(), RUNS)):
         with suppress(ModelError):  # the model may forbid this number of processes
             observer = Observer(problem.calls.loaded, SymbolicProtocol(), bounds)
             seen.initial = dict(list_fields(observer.run.states[1]))

@@ -104,7 +104,8 @@ def _prove_and_compare(searches: Searches, hints: Sequence[UserProperty], flags:
     rule = build_rule(model, buffer, problem.calls.start(1))
     try:
         with ignoring_bookkeeping() as bookkeeping, defer_signals():
-            algorithm = translate_direct(rule)  # a refusal comes sooner here than after the model checking of a proof
+            # A refusal comes sooner here than after the model checking of a proof.
+            algorithm = translate_direct(rule, problem.size)
     except Unsupported as error:
         suggest_outbox(error, model, seen)
         raise

@@ -66,7 +66,7 @@ class RuleResult:
             reason = str(self.reason)
             yield reason if reason.startswith(NOT_SEPARATED) else f"the delivery rule is not proved either: {reason}"
             return
-        scope = describe_proof_scope(self.proof.question.bounds)
+        scope = describe_proof_scope(self.proof.question.bounds, self.proof.question.size)
         yield f"the delivery rule is proved for {scope}: {', '.join(self.proof.proved)}"
         yield "  the rule is what `receive` does when no other packet waits"
         if self.reason:

@@ -94,6 +94,8 @@ class Translation:
     All methods are executed again until the `summary` stops changing, so each sees the facts that later code adds.
     """
 
+    size: int | None = None
+    """The only number of processes for which the formulas are exact (see `values.fixed_size`); None for any."""
     bookkeeping: Bookkeeping = field(default_factory=lambda: _bookkeeping.get(Bookkeeping(is_enabled=False)))
     """The one of the enclosing `ignoring_bookkeeping` block, which outlasts a restart of the translation."""
     hypotheses: set[str] = field(default_factory=set)

@@ -43,7 +43,7 @@ class OrderFreeConditions(Theory):
     assumes_causal_order = False
 
     def __init__(self, protocol: SymbolicProtocol, bounds: Bounds, names: Sequence[str]) -> None:
-        super().__init__(bounds)
+        super().__init__(bounds, protocol.translation)
         self.protocol = protocol
         # The formulas equal the Python only where these hold. Without them, a model that raises could be proved.
         side_conditions = [
@@ -103,6 +103,6 @@ class OrderFreeConditions(Theory):
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
         # These describe only ranks and destinations, and so hold in any order of deliveries.
         general = [axiom for axiom in self._axioms("start", self.load) if axiom.symbols <= CONSTANT_SYMBOLS]
-        hypotheses = [self.specialise(one) for one in (*general, *condition.assumed)]
+        hypotheses = [self.specialise(one) for one in (*general, *self.size_axioms, *condition.assumed)]
         invariant = [self.specialise(smt.substitute(conjunct.formula, {TO: ME})) for conjunct in conjuncts]
         return Query(hypotheses, self.specialise(condition.goal), invariant)

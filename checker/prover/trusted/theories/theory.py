@@ -26,6 +26,7 @@ from precede.checker.core.property_records import AGREEMENT, DELIVERY, FIFO_ORDE
 from precede.checker.support.notebook_cells import name_source
 from ..smt import terms as smt
 from ..smt.terms import DEST, Term
+from ..symexec.context import Translation
 from ..symexec.encoding.cells import Cell
 from ..symexec.errors import Location
 from ..symexec.translation.model_interface import CONTROL, ME, NUMBER, SENDER, SIGNAL, STATE, TO
@@ -131,8 +132,11 @@ class Theory(ABC):
     """The causal past of ME after each step, and that of a message which ME sends."""
     broadcast_definitions = axioms.BROADCAST_DEFINITIONS
 
-    def __init__(self, bounds: Bounds) -> None:
+    def __init__(self, bounds: Bounds, translation: Translation) -> None:
         self.load, self.channel = bounds.dests, bounds.channel
+        self.size = translation.size
+        """The only number of processes of which the model's formulas and the axioms are true; None for any."""
+        self.size_axioms = axioms.size_axioms(self.size)
         self._axioms = cache(axioms.step_axioms)  # by the name of a step and the load
         self._induction_steps = dict[Conjunct, list[Condition]]()
         self.timestamps: dict[smt.Symbol, Term] = {}
@@ -141,7 +145,8 @@ class Theory(ABC):
     def covers(self, problem: Problem) -> bool:
         """Return whether the axioms are true of the runs of this problem, and can express its properties."""
         bounds = problem.bounds
-        return (self.load, self.channel, self.self_addressed) == (bounds.dests, bounds.channel, bounds.self_addressed)
+        assumed = self.size, self.load, self.channel, self.self_addressed
+        return assumed == (problem.size, bounds.dests, bounds.channel, bounds.self_addressed)
 
     def define_past_after(self, step: str) -> dict[smt.Symbol, Term]:
         """Define the counters of the past of ME after `start`, `send` or a delivery (`receive`)."""
@@ -208,7 +213,7 @@ class Theory(ABC):
         symbols |= {DEST, smt.PROCESS_COUNT.data, axioms.STATE_KNOWN, axioms.COPY_KNOWN}
         symbols |= {axioms.LATEST_IN} if axioms.COUNT_IN in symbols else set()
         # Each axiom is true by itself, so leaving one out can only leave a proof open.
-        relevant = [x for x in self.list_axioms(step) if x.symbols <= symbols]
+        relevant = [x for x in (*self.list_axioms(step), *self.size_axioms) if x.symbols <= symbols]
         if step == "send":
             stamps = [stamp for stamp in self.timestamps if stamp in symbols]
             relevant += [smt.eq(stamp(ME, NUMBER), self.timestamps[stamp]) for stamp in stamps]

@@ -27,6 +27,7 @@ from ..evaluator import Evaluator
 from ..operations.dicts import default_value, to_dict
 from ..operations.iteration import EMPTY_TUPLE, iterate, map_items
 from ..values import MISSING, SETS, Branch, SymCollection, Value
+from ..values.fixed_size import lift_stop
 from ..values.scopes import BoundMethod, Closure
 from ..values.sites import find_sites
 
@@ -103,7 +104,8 @@ def make_range(evaluator: Evaluator, first: Value, second: Value = MISSING, step
         return SymCollection(range, ascending.branches)
     if step is not smt.ONE:
         raise Unsupported("a range skips numbers")
-    return _range_of_processes(start, stop) or _range_of_integers(start, stop)
+    lifted = lift_stop(start, stop, evaluator.translation.size)
+    return _range_of_processes(start, lifted) or _range_of_integers(start, stop)
 
 
 def _range_of_processes(start: Term, stop: Term) -> SymCollection | None:

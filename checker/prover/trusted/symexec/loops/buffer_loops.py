@@ -104,10 +104,11 @@ def _translate_paths(
 
 
 def translate_with_loops(
-    model: Model, load: str, translate: MethodTranslator = translate_stepwise, traffic: Traffic = SINGLE_COPIES
-) -> SymbolicProtocol:
+    model: Model, load: str, translate: MethodTranslator = translate_stepwise, traffic: Traffic = SINGLE_COPIES,
+    size: int | None = None,
+) -> SymbolicProtocol:  # fmt: skip
     """Like `translate_protocol`, with each iteration of a loop over a buffer as a step."""
-    protocol = translate_protocol(model, load, translate, traffic)
+    protocol = translate_protocol(model, load, translate, traffic, size)
     _merge_equal_loops(protocol)
     protocol.is_stepwise = True
     return protocol

@@ -24,6 +24,7 @@ from ..encoding.cells import deduplicate
 from ..errors import MissingShape, Unsupported
 from ..evaluator import Evaluator
 from ..values import SETS, SymCollection, SymTuple, Value
+from ..values.fixed_size import lift_numbers
 from ..values.item_order import flatten, last_item
 from ..values.preconditions import require_eager, require_hashable
 from ..values.scopes import OneShotIterator, Slice
@@ -48,7 +49,7 @@ def make_iterator(evaluator: Evaluator, items: Value) -> OneShotIterator:
 
 def iterate(evaluator: Evaluator, value: Value, kind: Any = tuple) -> Value:
     """Evaluate `tuple(value)`, or the same for the sequence class `kind`: each item as often as Python yields it."""
-    items = evaluator.members(value)
+    items = lift_numbers(evaluator.members(value), evaluator.translation.size)
     # The kind Mixed means that the class depends on a condition, as for `sets.get(key, ())`. Whether equal items count
     # once or twice is then known only if each case is a set or is empty.
     if items.kind is sym.Mixed:

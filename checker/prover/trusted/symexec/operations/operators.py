@@ -20,6 +20,7 @@ from ..errors import Unsupported
 from ..evaluator import Evaluator
 from ..introspection.classes import has_fixed_keys
 from ..values import SETS, Branch, EnumWord, SymCollection, SymTuple, Value
+from ..values.fixed_size import lift_length
 from ..values.preconditions import order_key, require_data, require_hashable, require_one_type
 from .array_values import require_no_boolean
 from .dicts import is_counter, is_defaultdict, merge_dicts, to_dict
@@ -47,7 +48,8 @@ def builtin_binary(evaluator: Evaluator, op: type[ast.operator], a: Value, b: Va
     elif sym.is_a(a, dict) and sym.is_a(b, dict) and op is not ast.Mult:
         result = _combine_dicts(evaluator, op, a, b)
     elif op is ast.Mult:
-        result = repeat_sequence(b, a) if isinstance(a, Term) else repeat_sequence(a, b)
+        row, times = (b, a) if isinstance(a, Term) else (a, b)
+        result = repeat_sequence(row, lift_length(times, evaluator.translation.size))
     else:
         result = add_sequences(evaluator, a, b) if op is ast.Add else None
     if result is None:

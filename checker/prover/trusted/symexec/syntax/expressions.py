@@ -41,6 +41,7 @@ from ..operations.structs import make_keyed_struct
 from ..rewrite_advice import unsupported_expression
 from ..values import SymCollection, Value
 from ..values.constants import to_symbolic
+from ..values.fixed_size import lift_display
 from ..values.preconditions import require_eager
 from ..values.scopes import BoundMethod, Closure, OneShotIterator
 from ..values.sites import find_sites
@@ -152,6 +153,7 @@ def evaluate_node(evaluator: Evaluator, node: ast.expr) -> Value:
     Wherever a case tests `assigned_names`, it refuses a `:=` that might run in another order than in Python, or not at
     all.
     """
+    node = lift_display(node, evaluator.translation.size)
     match node:
         case ast.Constant(constant):
             return to_symbolic(constant)

@@ -108,10 +108,10 @@ class _Layout:
             raise Unsupported("a tuple of varying length is stored")
 
 
-def translate_direct(model: Model) -> SymbolicAlgorithm:
-    """Translate a direct model into formulas. Raises Unsupported, with the file and line of the offending code."""
+def translate_direct(model: Model, size: int | None = None) -> SymbolicAlgorithm:
+    """Translate a direct model into formulas, for `size` processes or any number. Raises Unsupported, with a line."""
     assert model.direct
-    return run_translation(partial(_translate, model))
+    return run_translation(partial(_translate, model), size)
 
 
 def _translate(model: Model, translation: Translation) -> SymbolicAlgorithm:

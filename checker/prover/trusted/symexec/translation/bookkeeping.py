@@ -38,10 +38,10 @@ from ..values.sites import Sharing
 Result = TypeVar("Result")
 
 
-def run_translation(translate: Callable[[Translation], Result]) -> Result:
+def run_translation(translate: Callable[[Translation], Result], size: int | None) -> Result:
     """Call `translate` with a new Translation, and start again whenever an untracked field turns out to be used."""
     while True:
-        translation = Translation()
+        translation = Translation(size)
         try:
             with translation.activated():
                 result = translate(translation)

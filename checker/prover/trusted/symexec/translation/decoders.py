@@ -84,7 +84,7 @@ def decode_concretely(decoder: Decoder, before: Any, packet: Packet, processes: 
     return ValueReader(_definitions(decoder), interpretation).read(decoder.shape.item, "new")
 
 
-def find_decoders(model: Model, load: str) -> Iterator[Decoder]:
+def find_decoders(model: Model, load: str, size: int | None) -> Iterator[Decoder]:
     """Yield a Decoder for each expression of `receive` that is provably stored as the sender's item of a field."""
     computed: dict[ast.expr, sym.SymCollection] = {}
 
@@ -95,7 +95,7 @@ def find_decoders(model: Model, load: str) -> Iterator[Decoder]:
             computed.update(recorder.seen)
         return translated
 
-    protocol = translate_protocol(model, load, translate_and_record)
+    protocol = translate_protocol(model, load, translate_and_record, size=size)
     for index, path, shape in per_sender_fields(protocol):
         old, p = shapes.arbitrary_value(shape, path), smt.fresh(smt.PROCESS)
         for node, value in computed.items():

@@ -56,10 +56,13 @@ def add_decoded_values(
     # The state and the control information must be immutable, since the wrapper keeps references to their parts.
     if mutable_depth(values) or not (in_order and sends_at_once and any(per_sender_fields(protocol))):
         return None
+    size = protocol.translation.size
     try:
-        for decoder in find_decoders(model, load):
+        for decoder in find_decoders(model, load, size):
             extended = DecodingModel(model, decoder, decoder.index)
-            formulas = translate_protocol(extended, load, lambda *method: translate_method(*method, _ReadDecoded()))
+            formulas = translate_protocol(
+                extended, load, lambda *method: translate_method(*method, _ReadDecoded()), size=size
+            )
             for handler in formulas.handlers:
                 handler.location = source_location(getattr(model, handler.name))
             return extended, formulas

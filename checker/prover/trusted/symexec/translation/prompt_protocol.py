@@ -47,26 +47,26 @@ _KNOWN_COMPARISONS = {
 }  # fmt: skip
 
 
-def translate_prompt(model: Model, load: str) -> SymbolicProtocol:
+def translate_prompt(model: Model, load: str, size: int | None = None) -> SymbolicProtocol:
     """Translate a prompt protocol; each recursive call or `while` iteration is a step. Raises Unsupported."""
     try:
-        protocol = translate_protocol(model, load, _translate_as_one_step)
+        protocol = translate_protocol(model, load, _translate_as_one_step, size=size)
     except UnsupportedWhile:  # the loop was the obstacle, so an error of the next attempt says more
-        return _translate_prompt_loops(model, load)
+        return _translate_prompt_loops(model, load, size)
     except Unsupported:
         with suppress(Unsupported):
-            return _translate_prompt_loops(model, load)
+            return _translate_prompt_loops(model, load, size)
         raise
     if _has_obligation(protocol, ONE_ITERATION):
-        return _translate_prompt_loops(model, load)
+        return _translate_prompt_loops(model, load, size)
     return replace(protocol, is_prompt=True)
 
 
-def _translate_prompt_loops(model: Model, load: str) -> SymbolicProtocol:
+def _translate_prompt_loops(model: Model, load: str, size: int | None) -> SymbolicProtocol:
     """Translate with one step per iteration. If `receive` then may deliver nothing, include its first iteration."""
-    protocol = translate_with_loops(model, load, partial(_translate_by_iterations, ()))
+    protocol = translate_with_loops(model, load, partial(_translate_by_iterations, ()), size=size)
     if not all(move.deliveries for move in protocol.handler("receive").moves):
-        protocol = translate_with_loops(model, load, partial(_translate_by_iterations, ("receive",)))
+        protocol = translate_with_loops(model, load, partial(_translate_by_iterations, ("receive",)), size=size)
     return replace(protocol, is_prompt=True)
 
 

@@ -40,13 +40,14 @@ ONE_DELIVERY = "a step delivers at most one message"
 
 
 def translate_protocol(
-    model: Model, load: str, translate: MethodTranslator = translate_method, traffic: Traffic = SINGLE_COPIES
-) -> SymbolicProtocol:
-    """Translate a model into formulas. Raises Unsupported, with the file and line of the offending code.
+    model: Model, load: str, translate: MethodTranslator = translate_method, traffic: Traffic = SINGLE_COPIES,
+    size: int | None = None,
+) -> SymbolicProtocol:  # fmt: skip
+    """Translate a model into formulas, for `size` processes or any number. Raises Unsupported, with a line.
 
     `load` is "unicast", "multicast" or "broadcast". `translate` translates one method, and so decides on its loops.
     """
-    return run_translation(partial(_translate, model, load, translate, traffic))
+    return run_translation(partial(_translate, model, load, translate, traffic), size)
 
 
 def _translate(

@@ -222,6 +222,14 @@ def step_axioms(step: str, load: str) -> list[Term]:
     ]
 
 
+def size_axioms(size: int | None) -> list[Term]:
+    """Return the axioms that there are exactly so many processes, and which they are; none for any number."""
+    if size is None:
+        return []
+    processes = (smt.process_of(smt.constant(number)) for number in range(1, size + 1))
+    return [eq(smt.PROCESS_COUNT, smt.constant(size)), forall([k], smt.or_(*(eq(k, p) for p in processes)))]
+
+
 def next_message_axioms(sender: Term, past: SymbolicPast) -> list[Term]:
     """Return the axioms that message NUMBER is the sender's next one, and has this past."""
     old_count = COUNT_TO(sender, past.known(sender), d)

@@ -35,7 +35,7 @@ class DirectConditions(Theory):
     """What holds at every delivery in causal order."""
 
     def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds) -> None:
-        super().__init__(bounds)
+        super().__init__(bounds, algorithm.translation)
         self.algorithm = algorithm
         receive = algorithm.receive
         self.timestamps = define_timestamps(algorithm.send.cells)
@@ -102,7 +102,9 @@ class DirectConditions(Theory):
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
         invariant = [smt.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]  # ME receives the copy
         symbols = smt.and_(*invariant).symbols.union(condition.goal.symbols, *(a.symbols for a in condition.assumed))
-        hypotheses = [*self.relevant_axioms(condition, symbols | {axioms.LATEST}), *condition.assumed]
+        # The list of all processes always counts as relevant here. With a buffer, it costs Z3 more than it gives.
+        symbols = symbols.union({axioms.LATEST}, *(axiom.symbols for axiom in self.size_axioms))
+        hypotheses = [*self.relevant_axioms(condition, symbols), *condition.assumed]
         return Query(hypotheses, condition.goal, invariant).map(self.specialise)
 
 

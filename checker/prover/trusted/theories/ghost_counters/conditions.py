@@ -114,7 +114,7 @@ class GhostConditions(Theory):
     """Generates the conditions of one protocol, for the load and the channels of `bounds`."""
 
     def __init__(self, protocol: SymbolicProtocol, bounds: Bounds) -> None:
-        super().__init__(bounds)
+        super().__init__(bounds, protocol.translation)
         self.protocol = protocol
         self.to_ghost_terms = cache(self._to_ghost_terms)
         self.steps = [(handler, move) for handler in protocol.handlers for move in handler.moves]
@@ -277,7 +277,7 @@ class GhostConditions(Theory):
             # Under this load, the application addresses each message to all other processes.
             axioms.append(forall([k, t, d], eq(DEST(k, t, d), self.specialise(DEST(k, t, d)))))
         # NOT_ALONE says that there is a second process.
-        return [x for x in (*axioms, NOT_ALONE) if x.symbols <= symbols]
+        return [x for x in (*axioms, *self.size_axioms, NOT_ALONE) if x.symbols <= symbols]
 
 
 def _is_oldest_offered(protocol: SymbolicProtocol, channel: str) -> bool:

@@ -72,7 +72,7 @@ class NetworkConditions(Theory):
 
     def __init__(self, protocol: SymbolicProtocol, bounds: Bounds) -> None:
         """Collect the conditions of each property in `goals`."""
-        super().__init__(bounds)
+        super().__init__(bounds, protocol.translation)
         self.protocol, self.traffic = protocol, protocol.traffic
         """The model as formulas, and whether it has second copies or batches."""
         self.redundant_fields = find_redundant_fields(protocol)

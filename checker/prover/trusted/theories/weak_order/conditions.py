@@ -89,7 +89,7 @@ class WeakConditions(Theory):
     assumes_causal_order = False
 
     def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds, plan: Plan, names: Sequence[str]) -> None:
-        super().__init__(bounds)
+        super().__init__(bounds, algorithm.translation)
         assert plan.in_order or not plan.waits
         assert MINIMALITY.name not in names and (algorithm.semantic or CAUSAL_ORDER.name not in names)
         self.algorithm, self.plan = algorithm, plan
@@ -229,7 +229,8 @@ class WeakConditions(Theory):
         invariant = [self._assume_fifo(smt.substitute(conjunct.formula, {TO: ME})) for conjunct in conjuncts]
         goal, *assumed = map(self._assume_fifo, (condition.goal, *condition.assumed))
         symbols = _with_related_symbols(goal.symbols.union(*(x.symbols for x in (*invariant, *assumed))))
-        hypotheses = [*(x for x in self._axioms(condition.step, self.load) if x.symbols <= symbols), *assumed]
+        relevant = [x for x in self._axioms(condition.step, self.load) if x.symbols <= symbols]
+        hypotheses = [*relevant, *self.size_axioms, *assumed]
         # For broadcasts, `specialise` replaces DEST and the like by arithmetic. But a goal about the past of an earlier
         # message (CLOCK) needs DEST to trigger Z3's quantifiers. Then the definitions become hypotheses instead.
         if self.load == "broadcast" and CLOCK in goal.symbols:

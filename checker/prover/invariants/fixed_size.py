@@ -1,0 +1,76 @@
+"""Chooses between a theorem for any number of processes and one for the only number that a model is made for.
+
+That number is the model's *size*. The class declares it, as `processes = 3`, or the model raises with more processes
+even in the simplest run. A theorem for any number says more, so it is tried first.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem import DEFAULT_PROCESSES, Problem
+from precede.checker.core.problem_options import read_declarations
+from precede.checker.search.beyond import PROCESSES, can_run
+from precede.checker.support.errors import ModelError, PropertyError, UsageError
+from precede.checker.support.verdicts import Verdict
+from .outcome import Outcome
+
+MAX_SIZE_FOR_TWO_SENDS = {"unicast": 6, "multicast": 4, "broadcast": 5}
+
+
+def prove_strongest(
+    problem: Problem, attempt: Callable[[Problem], Outcome], *, keeps_processes: bool, keeps_sends: bool
+) -> Outcome:
+    """Return the outcome of `attempt` for any number of processes, or for the model's size if that says more.
+
+    The flags say which bounds of the problem the user has chosen. Raises UsageError if its processes are not the size.
+    """
+    declared, general = read_declarations(problem.calls.model).get("processes"), None
+    size = declared if declared in PROCESSES else None  # with more, the runs around a proof would be too slow
+    if size is None or _runs_with(problem, size + 1):  # else no theorem for any number is true
+        try:
+            general = attempt(problem)
+        except (ModelError, PropertyError):
+            if not (size := size or _find_size(problem)):
+                raise
+        else:
+            if size is None or general.verdict == Verdict.PROVED or (general.stopped and not general.violated):
+                return general
+    if keeps_processes and size != problem.bounds.processes:
+        raise UsageError(f"--processes {problem.bounds.processes}: the model is made for {size}; leave the option out")
+    sends = problem.bounds.sends if keeps_sends else _choose_sends(problem.bounds, size)
+    bounds = replace(problem.bounds, processes=size, sends=sends)
+    sized = attempt(replace(problem, calls=ModelCalls(replace(problem.calls.loaded, size=size), bounds), bounds=bounds))
+    if general is None or general.violated or sized.violated or not any(general.count_proved()):
+        return sized
+    return max(general, sized, key=Outcome.count_proved)  # the first of equals
+
+
+def _choose_sends(bounds: Bounds, size: int) -> int:
+    """Return the sends for the exhaustive checks around a proof, whose cost grows steeply with the processes."""
+    if size <= DEFAULT_PROCESSES:
+        return bounds.sends
+    return 2 if size <= MAX_SIZE_FOR_TWO_SENDS[bounds.dests] else 1
+
+
+def _runs_with(problem: Problem, processes: int) -> bool:
+    """Return whether the model survives the simplest run, in which each process sends once if the class allows it."""
+    sends = max(problem.bounds.sends, read_declarations(problem.calls.model).get("sends", processes))
+    return can_run(ModelCalls(problem.calls.loaded, replace(problem.bounds, processes=processes, sends=sends)))
+
+
+def _find_size(problem: Problem) -> int | None:
+    """Return the size of a model that declares none; None if its errors are not due to one.
+
+    As in `precede check`, that is the last number before the first with which it does not run. If it does not even run
+    with the problem's number, there must be just one larger number with which it does.
+    """
+    own = problem.bounds.processes
+    larger = range(own + 1, PROCESSES.stop)
+    if _runs_with(problem, own):
+        return next((count - 1 for count in larger if not _runs_with(problem, count)), None)
+    running = [count for count in PROCESSES if _runs_with(problem, count)]
+    return running[0] if len(running) == 1 and running[0] in larger else None

@@ -1,0 +1,84 @@
+"""A model that is made for one number of processes is proved for that number, and its theorem serves for no other."""
+
+from pathlib import Path
+
+import pytest
+
+from precede import UsageError, prove
+from precede.checker.api.proof import ProveOptions
+from precede.checker.papers.proof_tasks import ModelProofTask
+from precede.checker.prover.invariants.rule import driver
+from precede.checker.prover.invariants.rule.driver import prove_rule
+from precede.checker.support.errors import ModelError
+from tests.common.oracles.cvc5_check import check
+
+FILE = Path(__file__).parents[1] / "cases/prove/fixed_size.py"
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_counterexample_search")]
+
+
+def attempt(name, **options):
+    return prove(f"{FILE}:{name}", **{"sends": 2, "seeds": 1} | options)
+
+
+@pytest.mark.parametrize(("name", "size"), [
+    ("Literal", 3), ("LiteralMatrix", 3), ("IdDict", 3), ("ThreeCounter", 3), ("FourWithQueue", 4),
+    ("OnlyFour", 4), *(pytest.param(name, 3, marks=pytest.mark.samples) for name in ("Three", "GlobalN", "Asserted")),
+])  # fmt: skip
+def test_a_right_model_is_proved_for_its_size_and_runs_with_no_other(name, size):
+    found = attempt(name)
+    assert (found.proved, found.size, found.json["format"]) == (True, size, "precede-sized-theorem")
+    assert found.lines()[1].startswith(f"proved for exactly {size} processes and any number of ")
+    assert {found.bounds["processes"], *(one["processes"] for one in found.long_runs["runs"])} == {size}
+
+
+@pytest.mark.parametrize(("name", "verdict"), [
+    *((name, "open") for name in ("LateLiteral", "LateMatrix", "LateThird", "LateIndex", "LateFourth", "LateKey")),
+    ("LateQueue", "open"), pytest.param("Triple", "open", marks=pytest.mark.every_change),
+    ("ThreeOfFour", "violated"), ("LateAlias", "violated"),
+    ("LateDict", "outside the subset"), ("LateNamed", "outside the subset"),
+])  # fmt: skip
+def test_a_wrong_model_is_not_proved(name, verdict):
+    found = attempt(name)
+    assert (found.verdict, found.result.proved, found.json["format"]) == (verdict, [], "precede-theorem")
+    assert found.trace is None or found.trace.bounds.processes == found.size
+
+
+def test_a_theorem_for_any_number_is_preferred():
+    found = attempt("Record")
+    assert (found.proved, found.size, found.json["format"]) == (True, None, "precede-theorem")
+
+
+def test_a_partial_proof_for_any_number_is_kept_if_the_size_proves_no_more():
+    found = attempt("Impatient")
+    assert (found.result.proved, found.size) == (["CausalOrder"], None)
+
+
+@pytest.mark.every_change
+def test_a_proof_for_two_processes_names_them_everywhere_and_is_none_for_three(tmp_path):
+    found = attempt("Pair", smt2=tmp_path, formulas=True)
+    assert found.proved and found.size == 2
+    assert "there are exactly n = 2 processes" in found.formulas["notes"] and "$n$ = 2" in found.formulas["latex"]
+    files = sorted(tmp_path.iterdir())
+    assert [check(path, seconds=120) for path in files] == ["confirmed"] * found.conditions
+    assert all("; for exactly 2 processes\n" in path.read_text() for path in files)
+    # The class Triple has the same code, and these formulas are in every cache now.
+    assert attempt("Triple").result.proved == []
+
+
+def test_runs_of_another_size_are_refused():
+    with pytest.raises(UsageError, match=r"^--processes 2: the model is made for 3; leave the option out$"):
+        attempt("Literal", processes=2)
+
+
+@pytest.mark.samples
+def test_a_claim_gets_no_theorem_for_one_size():
+    with pytest.raises(ModelError, match="does not run with 4 processes"):
+        ModelProofTask(ProveOptions(f"{FILE}:Three", sends=2, seeds=1)).run((), None)
+
+
+def test_the_delivery_rule_is_proved_for_the_size_too(monkeypatch):
+    monkeypatch.setattr(driver, "prove_rule", prove_rule)  # which conftest.py has turned off
+    found = attempt("Sliced", rule=True)
+    assert (found.exit_code, found.verdict, found.json["format"]) == (0, "outside the subset", "precede-sized-theorem")
+    assert "the delivery rule is proved for exactly 3 processes" in found
+    assert "\n  write `for held in list(state['pending']):` without `enumerate`" in found
