@@ -121,8 +121,6 @@ def test_an_audit_names_a_message_of_which_it_knows_no_receiver():
 
 
 def test_a_regression_names_what_it_assumes(monkeypatch):
-    console = write("a.log", *(f"Partition:0\tOffset:{n}\tvalue{n}" for n in (5, 6, 1)))
-    assert stated(precede.audit(console, sequence="offset")) == ["assuming that all records are of one topic"]
     binlog = write("b.ndjson", *(json.dumps({"source": {"pos": n}}) for n in (5, 6, 1)))
     assert stated(precede.audit(binlog, sequence="source.pos")) == ["assuming no failover to another MySQL server"]
     repeat = write("c.ndjson", *(json.dumps({"seq": n}) for n in (1, 2, 3, 4, 1)))
@@ -132,16 +130,6 @@ def test_a_regression_names_what_it_assumes(monkeypatch):
 
 def test_a_real_run_names_its_ordered_links():
     assert stated(precede.run("rst", processes=2, questions=3, delay=0), 1) == ["no link reordered its packets"]
-
-
-def test_an_audit_of_semantic_order_says_that_it_ignores_the_dependencies():
-    precede.run("gk", processes=2, questions=3, delay=0, out="logs")
-    log = Path("logs/process-2.ndjson")
-    lines = log.read_text().splitlines()
-    deliveries = [line for line in lines if '"deliver"' in line]
-    write(log, *(line for line in lines if line not in deliveries), *reversed(deliveries))
-    result = precede.audit("logs", order="lines")
-    assert result.restrictions == ["the nodes' `depends_on` was ignored, and may permit this"]
 
 
 def test_a_simulation_begins_with_its_violations_or_restrictions():

@@ -49,6 +49,7 @@ if TYPE_CHECKING:
     from precede.checker.audit.output.report import AuditResult
     from precede.checker.audit.readers.sources import ReadOptions
     from precede.checker.audit.sequences.advice import Setup, Variant
+    from precede.checker.audit.sequences.outcome import SequenceOutcome
     from precede.checker.audit.sequences.rules import SequenceRules
 
 LogFormat = Literal["NDJSON", "JSON", "CSV", "logfmt", "sentences", "clocks", "OpenTelemetry", "Jaeger", "Zipkin"]
@@ -95,7 +96,9 @@ class AuditOptions(SparkOptions):
         None, "With --sequence: the mark between thousands in a position such as 1.202.", get_args(Thousands)
     )
     attempt: Attempt = option("successful", "Which delivery of a message counts.", get_args(Attempt))
-    skew: float = option(0.0, "How far the clocks of two replicas may differ: 50ms, or seconds.", metavar="TIME")
+    skew: float | None = option(
+        None, "How far the clocks of two processes may differ: 50ms, or seconds.  [default: 100ms]", metavar="TIME"
+    )
     """In seconds."""
     verbose: bool = option(False, "Also print crowns, and the bytes that algorithms would add.", section=Section.OUTPUT)
     follow: bool = option(False, "Check the log while it is written, and print each violation at once.")
@@ -166,8 +169,9 @@ class AuditOptions(SparkOptions):
     separate: bool = option(False, "The logs are separate runs, even if they could be one.", section=Section.READING)
     process: tuple[str, ...] = option(
         (),
-        "These files, folders or patterns are one process, if no field names it; may be repeated.",
-        metavar="NAME=FILE,...",
+        "These processes, files or folders are one process; may have wildcards, and be repeated. `each`: no two are. "
+        "With --sequence, `service`: the replicas of each service share the work.",
+        metavar="NAME=A,B,...",
         section=Section.READING,
         convert=as_settings,
     )
@@ -189,7 +193,8 @@ class AuditOptions(SparkOptions):
 
     def __post_init__(self) -> None:
         super().__post_init__()
-        if isinstance(self.skew, bool) or not isinstance(self.skew, int | float) or not 0 <= self.skew < math.inf:
+        is_number = isinstance(self.skew, int | float) and not isinstance(self.skew, bool)
+        if self.skew is not None and not (is_number and 0 <= self.skew < math.inf):
             raise UsageError(f"--skew {self.skew!r}: give a number of seconds, 0 or more")
         if self.key is not None and not (isinstance(self.key, str) and self.key):
             raise UsageError("--key needs the name of a field")
@@ -202,7 +207,7 @@ class AuditOptions(SparkOptions):
             raise UsageError("--together and --separate contradict each other; leave out one")
         if self.follow and self.order == "merge":
             raise UsageError("--order merge is for several files, and --follow reads one log")
-        if self.follow and (self.process or any(map(PATH_FIELD.fullmatch, self.fields))):
+        if self.follow and any(map(PATH_FIELD.fullmatch, self.fields)):
             raise UsageError("paths name the processes of several files, and --follow reads one log")
         if self.delimiter and not self.parser:
             raise UsageError("--delimiter is about the expression of --parser, which is not given")
@@ -231,7 +236,9 @@ class AuditOptions(SparkOptions):
             refuse_options(self, ["window"], "needs --follow")
         if self.sequence:
             reason = "is for an audit of sends and deliveries, not --sequence"
-            refuse_options(self, ("verbose", "diagrams", "process"), reason)
+            refuse_options(self, ("verbose", "diagrams"), reason)
+            if self.process not in ((), ("each",), ("service",)):
+                raise UsageError("with --sequence, --process takes either `each` or `service`")
         if not self.out:
             refuse_options(self, ["diagrams"], "needs --out")
         if self.frame is not None:
@@ -248,7 +255,7 @@ class AuditOptions(SparkOptions):
             raise UsageError("--sequence needs the name of a field")
         if self.sequence == self.key:
             raise UsageError("--sequence and --key name the same field; the key says whose positions must rise")
-        for name in ("model", "html", "out", "attempt", "skew"):
+        for name in ("model", "html", "out", "attempt"):
             if getattr(self, name) != getattr(AuditOptions, name):
                 raise UsageError(f"--{name} is for an audit of sends and deliveries; leave out --sequence or --{name}")
         if self.follow and self.delimiter:
@@ -262,10 +269,9 @@ class AuditOptions(SparkOptions):
 
         assert self.sequence is not None
         names_channel = any(pair.startswith(("channel=", "topic=")) for pair in self.fields)
-        key = self.build_rules().key
-        return SequenceRules(
-            self.sequence.partition("|")[0], key, self.order, self.gaps, self.allow_repeats, names_channel
-        )
+        field, order = self.sequence.partition("|")[0], self.build_rules()
+        rules = SequenceRules(field, order.key, self.order, self.gaps, self.allow_repeats, names_channel)
+        return rules._replace(skew=order.skew, replicas=next(iter(self.process), None))
 
     def build_read_options(self) -> ReadOptions:
         """Return the settings of the log readers. Raises UsageError for a word or field with two meanings."""
@@ -318,9 +324,9 @@ class AuditOptions(SparkOptions):
         )
 
     def _parse_processes(self) -> dict[str, str]:
-        """Return the process for each pattern of files that --process names."""
+        """Return the process for each pattern of --process."""
         processes: dict[str, str] = {}
-        for pair in self.process:
+        for pair in (pair for pair in self.process if pair != "each" and not self.sequence):
             name, _, patterns = pair.partition("=")
             if not (name and all(patterns.split(","))):
                 raise UsageError(f"--process {pair}: write NAME=FILE,FILE, such as shop=producer.log,consumer.log")
@@ -359,10 +365,11 @@ class AuditOptions(SparkOptions):
 
     def build_rules(self) -> OrderRules:
         """Return what must be in order. --field key=NAME means the same as --key NAME."""
-        from precede.checker.audit.handlers.handler_order import OrderRules
+        from precede.checker.audit.handlers.handler_order import DEFAULT_SKEW, OrderRules
 
         named = [pair.removeprefix("key=") for pair in self.fields if pair.startswith("key=")]
-        return OrderRules(self.key or next(iter(named), None) or None, self.attempt, float(self.skew), self.order)
+        key, skew = self.key or next(iter(named), None) or None, DEFAULT_SKEW if self.skew is None else float(self.skew)
+        return OrderRules(key, self.attempt, skew, self.order, keeps_processes="each" in self.process)
 
     def format_command(self, *further: str) -> str:
         """Return the command that reads the same logs in the same way, with any `further` options of these names."""
@@ -374,29 +381,35 @@ class AuditOptions(SparkOptions):
                     words += [flag_of(self, name)] if one is True else [flag_of(self, name), str(one)]
         return format_command(*words)
 
-    def restate(self, field: str | None = None, naming: str | None = None, **changes: Any) -> str:
-        """Return the command that checks the same, with some options changed. `field` and `naming` go to --field."""
-        for pair in filter(None, (naming, field)):
+    def _change(self, field: str | Iterable[str] = (), naming: str | None = None, **changes: Any) -> AuditOptions:
+        """Return these options with some changed. `field` and `naming` go to --field, and `process` is added."""
+        for pair in filter(None, (naming, *as_settings(field))):
             meaning, fields = pair.partition("=")[0], changes.get("fields", self.fields)
             changes["fields"] = (*(one for one in fields if not one.startswith(f"{meaning}=")), pair)
+        changes["process"] = (*self.process, *changes.get("process", ()))
+        if changes.get("order") == "time":  # sorting needs the whole log
+            changes = {"logs": self.logs or ("-",), "follow": False, "window": AuditOptions.window} | changes
+        return replace(self, **changes)
+
+    def restate(self, **changes: Any) -> str:
+        """Return the command that checks the same, with the options of `_change`."""
+        from precede.checker.audit.readers.parquet_logs import FRAME_NAME
+
+        if self.logs and Path(self.logs[0]).name == FRAME_NAME:  # no command can name a DataFrame
+            changed = self._change(**changes)
+            values = {"field": list(changed.fields), "process": list(changed.process)}
+            keywords = (f"{name}={values.get(name, value)!r}" for name, value in changes.items())
+            return f"audit(..., {', '.join(keywords)})"
         of_model = ("model", "readings", "settings") if isinstance(self.model, str) else ()
-        return replace(self, **changes).format_command("key", "master", "follow", "window", *of_model)
+        return self._change(**changes).format_command("key", "master", "follow", "window", *of_model)
 
     def apply_variant(self, variant: Variant) -> Setup:
         """Return the setup of an audit with --sequence whose options differ so from these. Raises UsageError."""
-        from precede.checker.audit.readers.parquet_logs import FRAME_NAME
         from precede.checker.audit.sequences.advice import Setup
 
-        fields = tuple(dict.fromkeys([*self.fields, *variant.fields]))
-        options = replace(self, key=variant.key or self.key, fields=fields)
-        if variant.order:  # sorting needs the whole log
-            logs = self.logs or ("-",)
-            options = replace(options, order=variant.order, logs=logs, follow=False, window=AuditOptions.window)
-        command = options.format_command()
-        if self.logs and Path(self.logs[0]).name == FRAME_NAME:  # no command can name a DataFrame
-            changes = {"key": variant.key, "field": list(fields) if variant.fields else None, "order": variant.order}
-            command = f"audit(..., {', '.join(f'{name}={value!r}' for name, value in changes.items() if value)})"
-        return Setup(options.build_read_options(), options.build_sequence_rules(), command)
+        changes = variant.list_changes()
+        options = self._change(**changes)
+        return Setup(options.build_read_options(), options.build_sequence_rules(), self.restate(**changes))
 
 
 def run_audit(
@@ -415,7 +428,7 @@ def run_audit(
     from precede.checker.audit.readers.sources import locate_logs
     from precede.checker.audit.readings import Choice
     from precede.checker.audit.replay.conformance import ModelChoice
-    from precede.checker.audit.sequences.advice import find_alternative
+    from precede.checker.audit.sequences.advice import Setup, compare_alternatives
     from precede.checker.audit.sequences.report import SequenceResult
     from precede.checker.audit.sequences.runner import audit_sequences
     from precede.checker.spark.storage import parse_storage_path
@@ -428,10 +441,14 @@ def run_audit(
     read_options = options.build_read_options()
     with locate_logs(options.logs, read_options) as paths:
         if options.sequence:
-            rules = options.build_sequence_rules()
-            cluster = Cluster(options.master, options.memory, options.spark, options.frame)
-            outcome = audit_sequences(paths, read_options, rules, text_callback(progress), cluster)
-            alternative = find_alternative(outcome, options.apply_variant)
+
+            def audit_whole(setup: Setup) -> SequenceOutcome:
+                reading = replace(setup.reading, piped=read_options.piped, scratch=read_options.scratch)
+                cluster = Cluster(options.master, options.memory, options.spark, options.frame)
+                return audit_sequences(paths, reading, setup.rules, text_callback(progress), cluster)
+
+            outcome = audit_whole(Setup(read_options, options.build_sequence_rules(), options.format_command()))
+            outcome, alternative = compare_alternatives(outcome, options.apply_variant, audit_whole)
             readings = outcome.choice.list_readings(options.restate) if outcome.choice else []
             if outcome.verdict == Verdict.INCOMPLETE and outcome.survey:
                 readings += Choice("", list_unread_options(outcome.survey, paths)).list_readings(options.restate)
@@ -483,11 +500,11 @@ def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> Aud
             chunks, name, reading, rules, options.window, add_line, configure, options.restate
         )
         return AuditResult(exit_code, None, lines, **advice)
-    restrictions: list[str] = []
+    fields: dict[str, Any] = {}
     reading = options.build_read_options()
     order = options.build_rules()
-    exit_code = follow(chunks, name, reading, options.window, add_line, order, restrictions.extend, options.restate)
-    return AuditResult(exit_code, None, lines, restrictions=restrictions)
+    exit_code = follow(chunks, name, reading, options.window, add_line, order, fields.update, options.restate)
+    return AuditResult(exit_code, None, lines, **fields)
 
 
 @explain_arguments
@@ -500,7 +517,7 @@ def audit(
     allow_repeats: bool = False,
     thousands: Thousands | None = None,
     attempt: Attempt = "successful",
-    skew: float = 0.0,
+    skew: float | None = None,
     verbose: bool = False,
     follow: bool = False,
     on_line: Callable[[str], None] | None = None,

@@ -27,6 +27,7 @@ from .readers.rotation import differ_in_words, has_only_time_of_day, name_series
 from .readers.row_order import has_own_order
 from .readers.sources import Log, count_logs
 from .readings import (
+    MIXED_ZONES,
     SEPARATE_RUNS,
     UNORDERED_TOPICS,
     Choice,
@@ -35,6 +36,7 @@ from .readings import (
     ask_lines_or_times,
     ask_names_or_dates,
     ask_one_or_several,
+    require_agreement,
 )
 from .trials import Events, Trial
 
@@ -47,7 +49,7 @@ class Arrangement:
         self.main = Trial(events, survey.joined, options)
         self.groups: list[Group] = []  # those that may each be one log
         self._is_sorted_on_a_guess = order is None and options.rules.order == "time"
-        self._is_merged_on_a_guess = False
+        self._is_merged_on_a_guess = self._joined_by_dates = False
         self._runs = number_runs(survey)
         has_runs, merges = any(self._runs.values()), options.rules.merges
         has_choices = has_runs or merges or self._is_sorted_on_a_guess
@@ -75,6 +77,7 @@ class Arrangement:
     def _join_only_run(self, relations: FileRelations) -> None:
         """Make all files one execution, unless the user must say in which order."""
         [group] = self.groups
+        self._joined_by_dates = group.shares_process and group.has_dates
         if not group.is_successive:
             if group.is_table and self._order in (None, "time"):
                 self._is_sorted_on_a_guess = self._order is None
@@ -104,25 +107,35 @@ class Arrangement:
 
     def compare(self, result: AuditOutcome) -> Choice | None:
         """Return what the user must decide, if another arrangement does not confirm the `result` of `main`."""
+        if self.main.options.rules.mixes_zones and self._is_ordered_by_times():
+            return MIXED_ZONES
         if not self._has_choices:
             return None
         relations, verdict = self.relations, result.verdict
         if verdict == Verdict.INCOMPLETE:
             is_futile = relations.repeats or (self.survey.list_incomplete_reasons() and not relations.has_crossing)
             return self._ask(self.groups[0], "each was checked alone") if self.groups and not is_futile else None
-        if relations.contradicts_times and self._depends_on_sorting(verdict, relations):
-            return ask_lines_or_times(self.survey.logs)
-        return self._check_file_order(verdict, relations) or self._compare_with_joined(result, relations)
+        choice = self._compare_lines_with_times(verdict, relations) if relations.contradicts_times else None
+        return choice or self._check_file_order(verdict, relations) or self._compare_with_joined(result, relations)
 
-    def _depends_on_sorting(self, verdict: Verdict, relations: FileRelations) -> bool:
-        """Return whether the lines and the times give different verdicts, where the user has chosen neither."""
+    def _is_ordered_by_times(self) -> bool:
+        """Return whether times order the events of a process, or its files."""
+        if self.main.options.rules.order == "time":
+            return True
+        has_files = self._has_choices and self._order != "lines"
+        return has_files and bool(self._list_split_processes(self.relations) or self._joined_by_dates)
+
+    def _compare_lines_with_times(self, verdict: Verdict, relations: FileRelations) -> Choice | None:
+        """Return a choice if the lines and the times give different verdicts, where the user has chosen neither."""
         if self._is_merged_on_a_guess:
             other = self._sort(self._unordered._replace(joined=self.main.joined), relations).try_out()
         elif self._is_sorted_on_a_guess:
             other = self._try_merging(relations)
         else:
-            return False
-        return other.verdict != verdict and not (verdict == Verdict.VIOLATED and "cycle" in other.doubts)
+            return None
+        if verdict == Verdict.VIOLATED and "cycle" in other.doubts:
+            return None
+        return require_agreement([verdict, other.verdict], ask_lines_or_times(self.survey.logs))
 
     def _check_file_order(self, verdict: Verdict, relations: FileRelations) -> Choice | None:
         """Return a choice if the verdict rests on a guess about the order of the files of a process within a run."""
@@ -142,9 +155,8 @@ class Arrangement:
                 return Choice(UNORDERED_TOPICS, {})
             elif not is_stated and not self._are_ordered_by_names(logs):
                 return ask_for_order(all_logs)
-        if is_contradicted and self._try_merging(relations).verdict != verdict:
-            return ask_names_or_dates(all_logs)
-        return None
+        by_dates = self._try_merging(relations).verdict if is_contradicted else verdict
+        return require_agreement([verdict, by_dates], ask_names_or_dates(all_logs))
 
     def _are_ordered_by_names(self, logs: Sequence[Log]) -> bool:
         """Return whether the names differ only in the marks of rotation, or with --order lines in any numbers."""
@@ -188,14 +200,12 @@ class Arrangement:
         is_settled = _finishes_all_messages(result) and all(group.is_successive for group in groups)
         is_settled &= not (relations.has_crossing or result.rules.key or result.key_field)
         for reading in () if is_settled else self._list_joint_readings(groups, relations):
-            if (other := reading.try_out()).verdict != verdict:
-                faulty = {
-                    one["execution"] for one in other.documents if one["verdict"] not in ("causal", "synchronous")
-                }
-                group = next((group for group in groups if group.name in faulty), groups[0])
-                return self._ask(group, f"the answer is `{other.verdict}` together, but `{verdict}` apart")
-        if not (relations.repeats or unordered):
-            result.separate_logs = 0  # the verdict does not rest on that
+            other = reading.try_out()
+            faulty = {one["execution"] for one in other.documents if one["verdict"] not in ("causal", "synchronous")}
+            group = next((group for group in groups if group.name in faulty), groups[0])
+            question = self._ask(group, f"the answer is `{other.verdict}` together, but `{verdict}` apart")
+            if choice := require_agreement([verdict, other.verdict], question):
+                return choice
         return None
 
     def _ask(self, group: Group, finding: str) -> Choice:

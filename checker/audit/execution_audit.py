@@ -20,6 +20,7 @@ from precede.checker.support.verdicts import Verdict, verdict_exit_code
 from .handlers.handler_order import OrderRules
 from .order.evidence import Evidence, hides_pairs
 from .order.execution_analysis import analyse_execution
+from .order.semantic_order import Dependencies, apply_dependencies
 from .output.diagrams import Diagram, draw_diagrams
 from .output.document_types import ExecutionDocument, Json
 from .output.documents import DocumentBuilder
@@ -68,11 +69,8 @@ class AuditOutcome:
     unread: Sequence[str] = ()  # why each file that seems to be no log was not read
     uses_spark: bool = False
     divided: int = 0  # the executions that Spark has divided among several tasks
-    has_semantic_order: bool = False  # whether the logs are of nodes whose sends say on what they depend
-    separate_logs: int = 0  # the executions that only their files or folders tell apart
     codes: frozenset[str] = frozenset()  # those of the `reasons.CAUSES_FIRST` that occur
-    assumptions: Sequence[str] = ()  # the restrictions on how the files were taken, and on those left out
-    is_contested: bool = False  # whether the answer depends on how the files belong together
+    is_contested: bool = False  # whether the readings of the logs disagree
     readings: list[dict[str, str]] = field(default_factory=list)  # then: the command for each way (see `readings`)
 
     @property
@@ -102,6 +100,7 @@ class AuditOptions(NamedTuple):
     partly_read: frozenset[int] = frozenset()  # the indices of the logs that were only partly understood
     algorithm: ModelChoice | None = None  # the model that the log should follow (--model)
     logs_with_steps: Mapping[int, Path] = {}  # by index: the logs beside which the runtime has recorded its steps
+    dependencies: Mapping[str, Dependencies] = {}  # by name: those of the logs of a semantic model
     needs_costs: bool = True  # whether to compute the bytes that ordering algorithms would add
     step_files: Sequence[FileDigest] = ()  # on a cluster: the files of those steps, as the driver sees them
     whole_partitions: int = 2  # on a cluster: an execution with the events of so many partitions still goes to one task
@@ -110,6 +109,9 @@ class AuditOptions(NamedTuple):
 def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
     """Audit the `EVENTS` rows of one execution, sorted by file and line, and return its row of `PARTS`."""
     analysis = analyse_execution(name, table, options.words, options.rules)
+    files = table["file"].unique().to_pylist()
+    if any(options.files[file] in options.dependencies for file in files):
+        apply_dependencies(analysis, {file: options.dependencies.get(options.files[file], {}) for file in files})
     builder = DocumentBuilder(analysis, options.files)
     needs_diagrams = options.diagrams and (options.is_stored or len(analysis.early))
     drawn = draw_diagrams(builder, options.diagrams) if needs_diagrams else []
@@ -117,7 +119,7 @@ def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
     document["model"] = options.algorithm and check_conformance(
         analysis, table, options.algorithm, options.files, options.logs_with_steps
     )
-    mark_incomplete(document, not options.partly_read.isdisjoint(table["file"].unique().to_pylist()))
+    mark_incomplete(document, not options.partly_read.isdisjoint(files))
     if not options.is_stored:
         return build_row(document, drawn)
     return build_row(document, drawn, builder.violation_rows(), format_shiviz_log(analysis))

@@ -1,8 +1,8 @@
 """List the plausible readings of the files of sends and deliveries, and try them all. The files are parsed once.
 
 A reading says which files are one process (`guessed_processes`), and then which are one run and in which order
-(`arrangement`). A reading that does not fit the events is dropped. If all others agree, that is the verdict. Otherwise
-each gets a command that settles all three questions.
+(`arrangement`). A reading that does not fit the events is dropped. If the others disagree, each gets a command that
+settles all three questions. If they all hold, `process_readings` tries what no name suggests.
 """
 
 from __future__ import annotations
@@ -30,17 +30,16 @@ from .guessed_processes import (
     name_part,
     rename_logs,
 )
+from .process_readings import Files, compare_processes
 from .readers.read_stats import LogSurvey
 from .readers.sources import Log
-from .readings import PROCESS_QUESTION, Choice
-from .trials import Events, RowBatches, Trial
+from .readings import PROCESS_QUESTION, Choice, require_agreement
+from .trials import MISFITS, Events, RowBatches, Trial
 
 __all__ = ["Decision", "Events", "FileReadings", "RowBatches"]
 
 MAX_READINGS = 8
 """With more ways to name the processes, none is tried, and the user is asked."""
-MISFITS = frozenset({"never-sent", "not-addressed", "one-process", "sent-twice"})
-"""The codes of the problems which show that a reading does not fit, if another reading lacks them."""
 Evaluate = Callable[[Arrangement], AuditOutcome]
 """Returns the outcome of an arrangement's `main`, without what only a report needs."""
 
@@ -94,6 +93,19 @@ class FileReadings:
         """Try the other readings, given the `result` of the likeliest one."""
         guess = Decision(self.likeliest, result, self.likeliest.compare(result))
         namings = self._list_namings(guess)
+        decision = self._compare_namings(guess, namings, evaluate)
+        if decision.choice or decision.outcome.verdict != Verdict.HOLDS:
+            return decision
+        main, logs = decision.arrangement.main, decision.arrangement.survey.logs
+        tried = {self._survey.logs[number].path for one in namings for number in one.list_joined(self._survey.logs)}
+        named = {log.form.layout.process or "" for log in logs} - {""}
+        guessed = {log.form.layout.process or "" for log in logs if log.path_names and log.path not in tried}
+        places = {self._survey.options.name(log.path): str(log.place) for log in logs}
+        files = Files([places[name] for name in main.options.files], guessed, named - guessed)
+        return decision._replace(choice=compare_processes(main, decision.outcome, files))
+
+    def _compare_namings(self, guess: Decision, namings: Sequence[Naming], evaluate: Evaluate) -> Decision:
+        result = guess.outcome
         if not namings:
             return guess
         if len(namings) > MAX_READINGS:
@@ -106,20 +118,19 @@ class FileReadings:
         if all(reading.decision is guess for reading in readings):
             return guess
         verdicts = {reading.verdict for reading in readings}
-        if verdicts == {result.verdict} and not guess.choice:
-            return guess
+        options = {condition: one for reading in readings for condition, one in reading.list_options().items()}
         agree = len(readings) == 1 or verdicts in ({Verdict.HOLDS}, {Verdict.VIOLATED})
         # Joining two senders would make their equal ids pass for retries, so only separate runs explain such ids.
         may_hide_ids = "sent-twice" in result.codes and readings[0].decision.outcome.executions <= result.executions
-        if agree and _is_misfit(guess, misfits) and not may_hide_ids:
+        if agree and _is_misfit(guess, misfits) and not may_hide_ids and verdicts != {result.verdict}:
             return self._adopt(readings[0])
-        options = {condition: one for reading in readings for condition, one in reading.list_options().items()}
-        return guess._replace(choice=Choice(PROCESS_QUESTION, options))
+        verdicts.add(None if guess.choice else result.verdict)
+        return guess._replace(choice=require_agreement(verdicts, Choice(PROCESS_QUESTION, options)))
 
     def _adopt(self, reading: _Reading) -> Decision:
         """Return the decision of a reading that replaces the guess. Its remaining commands state its naming."""
         decision = reading.decision
-        decision.arrangement.survey.assumption = reading.naming.assumption
+        decision.arrangement.survey.options.notes.append(f"only one reading fits: {reading.naming.condition}")
         if decision.choice:
             return decision._replace(choice=decision.choice._replace(options=reading.list_options()))
         return decision

@@ -26,8 +26,6 @@ from .readers.rotation import order_logs
 from .readers.sources import DATE_IN_PATH, Log, ReadOptions
 from .tables import shorten
 
-EACH_FILE = "taking each file as one process"
-HOW_TO_JOIN = "(--process NAME=FILE,FILE joins files)"
 _CONTAINER_LOG = re.compile(r"(?:^|/)[^/_]+_[^/_]+_[0-9a-f-]{4,}/[^/]+/\d+\.log[^/]*$")
 """Matches Kubernetes' NAMESPACE_POD_UID/CONTAINER/RESTART.log. Elsewhere, a number may well name a process."""
 
@@ -37,8 +35,12 @@ class Naming(NamedTuple):
 
     field: str
     condition: str
-    assumption: str  # the restriction of a verdict that rests on it
     processes: Mapping[int, str]  # by the number of the log; the others keep theirs
+
+    def list_joined(self, logs: Sequence[Log]) -> set[int]:
+        """Return the logs that share their process with one from which the first guess sets them apart."""
+        guessed = self._replace(processes={}).partition(logs)
+        return {number for numbers in self.partition(logs) - guessed for number in numbers}
 
     def partition(self, logs: Sequence[Log]) -> frozenset[frozenset[int]]:
         """Return the sets of logs that are one process, among those whose process is a guess."""
@@ -51,15 +53,6 @@ class Naming(NamedTuple):
 def is_guess(naming: Naming, logs: Sequence[Log]) -> bool:
     """Return whether a naming joins the same files as the first guess."""
     return naming.partition(logs) == naming._replace(processes={}).partition(logs)
-
-
-def describe_guess(survey: LogSurvey) -> list[str]:
-    """Return the restriction of a verdict for which paths have named processes that the user has not stated."""
-    if not any(stats.log.is_process_guessed and stats.messages for stats in survey.stats):
-        return []
-    is_partly_stated = survey.options.naming or survey.options.processes
-    default = "taking each other file as one process" if is_partly_stated else EACH_FILE
-    return [f"{survey.assumption or default} {HOW_TO_JOIN}"]
 
 
 def group_by_execution(survey: LogSurvey, joined: Mapping[str, str]) -> list[list[Log]]:
@@ -75,14 +68,14 @@ def group_by_execution(survey: LogSurvey, joined: Mapping[str, str]) -> list[lis
 def name_each_file(survey: LogSurvey) -> Naming:
     """Return the naming in which each file is a process, together with its rotated versions."""
     processes = {log.number: escape_name(_name_by_path(log)) for log in survey.logs if log.path_names}
-    return Naming("process=(path)", "each file is a process", EACH_FILE, processes)
+    return Naming("process=(path)", "each file is a process", processes)
 
 
 def name_part(survey: LogSurvey, part: int, example: str) -> Naming:
     """Return the naming by one name of each path, counted from its end."""
     processes = {log.number: escape_name(log.path_names[:part][-1]) for log in survey.logs if log.path_names}
     names = f"names such as `{shorten(escape_name(example))}`"
-    return Naming(f"process=(path {part})", f"{names} are the processes", f"taking {names} as the processes", processes)
+    return Naming(f"process=(path {part})", f"{names} are the processes", processes)
 
 
 def name_by_words(groups: Sequence[Sequence[Log]]) -> Naming:
@@ -90,7 +83,7 @@ def name_by_words(groups: Sequence[Sequence[Log]]) -> Naming:
     processes = {log.number: name_by_first_word(log.path) for logs in groups for log in logs}
     words = sorted(set(processes.values()))
     condition = " and ".join(f"the files of `{word}` are one process" for word in words)
-    return Naming(f"process=(word {' '.join(words)})", condition, f"assuming that {condition}", processes)
+    return Naming(f"process=(word {' '.join(words)})", condition, processes)
 
 
 def name_by_shared_names(survey: LogSurvey, executions: Sequence[Sequence[Log]]) -> list[Naming]:

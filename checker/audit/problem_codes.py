@@ -28,9 +28,13 @@ PROBLEM_CODES = {
     "counts it all the same), another replica has it (--field group=NAME), or it is lost or missing from the log",
     "no-times": "replicas handle one key, but the log has no times to compare them; give --field time=NAME, or "
     "--order lines if one file has all events in their order",
+    "mixed-zones": "some times have a zone and others have none, so they were not compared; log a zone with each",
+    "coarse-times": "replicas handle one key at the same logged time, so the times are not precise enough to order "
+    "them; log finer times, or give --field time= --order lines if one file has all events in their order",
     "clock-skew": "messages are delivered before they are sent, so the clocks of replicas were not compared; give "
     "--skew with the greatest error of the clocks",
-    "within-skew": "the times of replicas are too close to be ordered; give a smaller --skew if the clocks allow it",
+    "within-skew": "the times of replicas are too close to be ordered, since their clocks may differ; give a smaller "
+    "--skew if the clocks allow it",
     "concurrent": "messages are handled in reverse, but the spans do not show that they were in order: they come from "
     "concurrent requests of one process, or have equal times",
     "reversed-by-time": "messages of one key are handled against the order of their send times, but were not "
@@ -43,6 +47,8 @@ PROBLEM_CODES = {
     "overlap": "handlers overlap and end in the wrong order; if messages have keys, give --key FIELD",
     "not-addressed": "messages are delivered where they were not sent to; if the destinations are topics, give "
     "--field channel=NAME",
+    "no-dependencies": "messages overtake others, and the steps beside the log end before they say on what each send "
+    "depends; run the nodes with a larger log_steps",
     "received-twice": "messages arrive again; only the first arrival was checked",
     "cycle": "deliveries come before their sends; put the lines of each process in their order",
     "too-large": "too many events, processes, or messages in transit at once",

@@ -1,14 +1,19 @@
-"""The readings of a set of files: the ways in which their rows may belong together, each with its command.
+"""The *readings* of a log: the ways to take its files, processes, ordering groups and clocks, each with its command.
 
-Where precede has to guess among them, it gives a verdict only if they agree. Otherwise the user gets a `Choice`.
+`require_agreement` is the one rule for all of them: "holds" and "violated" need every plausible reading to agree.
+Otherwise the audit is incomplete, and the user gets a `Choice`. Which readings are plausible is decided in
+`arrangement` and `file_readings` (files), `process_readings`, and `sequences.grouping` and `sequences.advice`. Clocks
+are tried for each pair of events, at both ends of the skew.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
 
 from precede.checker.core.trace.values import printable
+from precede.checker.support.verdicts import Verdict
+from .problem_codes import PROBLEM_CODES
 from .readers.sources import Log
 
 ONE_LOG = "all"
@@ -16,6 +21,9 @@ ONE_LOG = "all"
 SUCCESSIVE = "each file ends before the next one in this command begins"
 """The condition of a command with --order lines that names the files."""
 SEPARATE_RUNS: dict[str, dict[str, Any]] = {"they are separate runs": {"separate": True, "together": None}}
+EACH_PROCESS, EACH_SERVICE = ("each",), ("service",)
+"""The values of --process which say that no two processes are one, and that the replicas of each service are."""
+ONE_CLOCK: dict[str, dict[str, Any]] = {"all processes share one clock": {"skew": 0}}
 PROCESS_QUESTION = (
     "no field names the process, and the answer depends on which files are one; choose a command below, or give "
     "--process NAME=FILE,FILE"
@@ -34,6 +42,15 @@ class Choice(NamedTuple):
     def list_readings(self, restate: Restate) -> list[dict[str, str]]:
         """Return the JSON field `readings`."""
         return [{"condition": when, "command": restate(**changes)} for when, changes in self.options.items()]
+
+
+MIXED_ZONES = Choice(PROBLEM_CODES["mixed-zones"], {})
+
+
+def require_agreement(verdicts: Iterable[Verdict | None], choice: Choice) -> Choice | None:
+    """Return the `choice`, unless all readings have the same verdict. None stands for one that cannot be tried."""
+    distinct = set(verdicts)
+    return choice if None in distinct or len(distinct) > 1 else None
 
 
 def format_readings(readings: Sequence[dict[str, str]]) -> list[str]:

@@ -34,22 +34,22 @@ from .execution import dictionary_encode
 from .execution_audit import LOCAL_ENGINE, LONG_LOG_EVENTS, AuditOptions, AuditOutcome, audit
 from .file_readings import Events, FileReadings, RowBatches
 from .file_relations import Query, compare_outlines, outline_events
-from .guessed_processes import describe_guess
-from .handlers.handler_order import OrderRules
+from .handlers.handler_order import DEFAULT_SKEW, OrderRules
 from .matching.message_ids import replace_column
 from .on_spark.cluster import Cluster
 from .order.evidence import Evidence
 from .output.report import build_json_report
 from .output.store import AuditStore
-from .readers.detection import CLOCKS, SHIVIZ, TRACE
+from .process_readings import join_stated_processes
+from .readers.detection import CLOCKS, SHIVIZ
 from .readers.exclusions import list_unread_options
-from .readers.read_stats import STATS_COLUMNS, LogSurvey
+from .readers.read_stats import STATS_COLUMNS, LogSurvey, mixes_zones
 from .readers.row_order import arrange_logs, choose_row_order
 from .readers.sources import Log, ReadOptions, count_logs, detect_logs, read_all, read_spans
-from .readings import Choice, Restate
+from .readings import ONE_CLOCK, Choice, Restate
 from .reasons import choose_reasons
 from .replay.conformance import ModelChoice, load_replayable_model, require_replayable
-from .replay.step_files import has_dependencies
+from .replay.step_files import read_dependencies
 from .tables import IGNORED
 from .totals import Totals
 
@@ -133,6 +133,7 @@ def _audit_logs(
         algorithm=request.algorithm,
         needs_costs=request.needs_costs,
         logs_with_steps=_find_logs_with_steps(request, logs),
+        dependencies=_read_dependencies(request, logs),
     )
     opened: AbstractContextManager[tuple[Events, AuditOptions]]
     if cluster:
@@ -160,20 +161,21 @@ def _audit_logs(
         return add_up(arrangement, arrangement.main.audit_briefly())
 
     with opened as (events, options):
-        readings = FileReadings(events, survey, options, request.rules.order)
+        options = options._replace(rules=rules._replace(mixes_zones=mixes_zones(survey.stats)))
+        readings = FileReadings(join_stated_processes(events, survey), survey, options, request.rules.order)
         likeliest = readings.likeliest
         is_stored_later = store is not None and readings.has_rivals  # a folder has the results of only one reading
         result = evaluate(likeliest) if is_stored_later else add_up(likeliest, likeliest.main.audit(done), store)
-        chosen, outcome, choice = readings.decide(result, evaluate)
+        chosen, _, choice = readings.decide(result, evaluate)
         if is_stored_later or chosen is not likeliest:
             result = add_up(chosen, chosen.main.audit(done), store)
-            result.separate_logs = outcome.separate_logs
-    result.assumptions = describe_guess(chosen.survey)
     if choice:
         result.doubts.insert(len(result.doubts) if result.verdict == Verdict.INCOMPLETE else 0, choice.reason)
         result.is_contested, result.readings = True, choice.list_readings(request.restate)
         result.traces, result.deviation = {}, None
     if result.verdict == Verdict.INCOMPLETE:
+        if "within-skew" in result.codes and rules.skew:
+            result.readings += Choice("", ONE_CLOCK).list_readings(request.restate)
         result.readings += Choice("", list_unread_options(survey, request.paths)).list_readings(request.restate)
     return result, store
 
@@ -182,23 +184,17 @@ def _add_up(
     result: AuditOutcome, batches: RowBatches, request: AuditRequest, survey: LogSurvey, store: AuditStore | None
 ) -> None:
     """Complete `result` with the audited executions, and with those that the `store` already has."""
-    logs = survey.logs
     if store:
         for rows in batches:
             store.add(rows)
     totals = Totals(result, request.traces)
-    executions = set()
-    for row in store.read_rows(["execution", "document", "traces"]) if store else chain.from_iterable(batches):
+    for row in store.read_rows(["document", "traces"]) if store else chain.from_iterable(batches):
         totals.add(json.loads(row["document"]), row["traces"])
-        executions.add(row["execution"])
     reasons = totals.finish()
-    named_after_logs = {survey.joined.get(log.default, log.default) for log in logs if log.format != TRACE}
-    result.separate_logs = len(executions & named_after_logs)
     result.logs = [stats.as_json(survey.options.name(stats.log.path)) for stats in survey.stats]
     if not request.rules.key and any(stats.keys for stats in survey.stats):  # the readers have guessed a key
         result.key_field = next((name for log in survey.logs for name in log.form.layout.fields.get("key", ())), None)
     result.doubts, result.codes = choose_reasons(result, survey, reasons), frozenset(reasons)
-    result.has_semantic_order = any(has_dependencies(log.path) for log in logs if isinstance(log.path, Path))
 
 
 def _open_store(request: AuditRequest, logs: Sequence[Log], user_files: UserFiles) -> AuditStore | None:
@@ -214,6 +210,12 @@ def _find_logs_with_steps(request: AuditRequest, logs: Sequence[Log]) -> dict[in
     return {index: path for index, path in local.items() if os.path.isfile(locate_steps(path))}
 
 
+def _read_dependencies(request: AuditRequest, logs: Sequence[Log]) -> dict[str, dict[int, int]]:
+    """Return, by the name of each log of a semantic model, on what its sends depend."""
+    local = (log.path for log in logs if isinstance(log.path, Path) and os.path.isfile(locate_steps(log.path)))
+    return {request.read_options.name(path): found for path in local if (found := read_dependencies(path))}
+
+
 def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any]:
     """Describe the logs and options of an audit, so that --out is only resumed with the same ones."""
     steps = [locate_steps(path).stat() for path in _find_logs_with_steps(request, logs).values()]
@@ -225,7 +227,7 @@ def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any
         "separate": request.read_options.separate,
         "naming": request.read_options.naming,
         "processes": dict(request.read_options.processes),
-        "skew": request.rules.skew,
+        "skew": request.rules.skew != DEFAULT_SKEW and (request.rules.skew or "0"),
         "model": request.algorithm and model_digest(load_replayable_model(request.algorithm).model),
         "steps": [[stat.st_size, stat.st_mtime_ns] for stat in steps],
     }
@@ -263,7 +265,12 @@ def _read_locally(
     options = options._replace(partly_read=survey.count(table.select(STATS_COLUMNS).to_batches()))
     if any(stats.skipped.count or stats.suspects for stats in survey.stats):
         table = table.filter(pc.not_equal(table["kind"], IGNORED))
-    return _LocalEvents(table, progress), options
+    return wrap_events(table, progress), options
+
+
+def wrap_events(table: pa.Table, progress: Callable[[str], None] = lambda text: None) -> Events:
+    """Return the `Events` of a table in this process."""
+    return _LocalEvents(table, progress)
 
 
 class _LocalEvents(NamedTuple):
@@ -280,6 +287,9 @@ class _LocalEvents(NamedTuple):
         table = change(self.table)
         is_sorted = (np.diff(table["file"].to_numpy()) >= 0).all()
         return self._replace(table=table if is_sorted else table.sort_by("file"))
+
+    def inspect(self, question: Callable[[pa.Table], pa.Table]) -> list[pa.Table]:
+        return [question(self.table)]
 
     def audit(self, joined: Mapping[str, str], options: AuditOptions, done: set[str]) -> RowBatches:
         table = self.table

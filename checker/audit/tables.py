@@ -68,6 +68,7 @@ EVENTS = pa.schema(
         _column("name", pa.string(), "of a send: what to call the message in place of its id; or null"),
         _column("word", pa.string(), "the log's word for an event of kind 0 or 4, or the problem code for -1; or null"),
         _column("unusable", pa.int8(), f"optional fields whose values were unusable, summed: {_UNUSABLE_LEGEND}"),
+        _column("has_zone", pa.bool_(), "whether `time` is a number or has a zone; null without a time, and for spans"),
         _column("key", pa.string(), "the key of the message, such as an order id; or null"),
         _column("group", pa.string(), "the consumer group of a delivery; or null"),
         _column("service", pa.string(), "the service of which the process is a replica; or null"),

@@ -21,6 +21,8 @@ from .totals import Totals
 
 TRIAL_PARTITIONS = 16
 """On Spark, one task checks a further reading of up to so many partitions. Dividing it costs several times more."""
+MISFITS = frozenset({"never-sent", "not-addressed", "one-process", "sent-twice"})
+"""The codes of the problems which show that a reading does not fit, if another reading lacks them."""
 RowBatches = Iterator[list[dict[str, Any]]]
 """Batches of `PARTS` rows."""
 
@@ -33,6 +35,9 @@ class Events(Protocol):
 
     def rewrite(self, change: Callable[[pa.Table], pa.Table]) -> Events:
         """Return the events with `change` applied to each block."""
+
+    def inspect(self, question: Callable[[pa.Table], pa.Table]) -> list[pa.Table]:
+        """Return the answer to `question` for each block."""
 
     def audit(self, joined: Mapping[str, str], options: AuditOptions, done: set[str]) -> RowBatches:
         """Audit the executions not in `done`. `joined` gives a shared name to those that are parts of one."""

@@ -65,7 +65,7 @@ ADVICE = [
     ("seq,key,message_id|1,a,x|1,b,y|2,a,z", {}, "name that field with --key", KEY, 0),
     ("seq,message_id|1,x|1,y|2,z", ALLOW, "--field message= if the position", {"field": "message="}, 0),
     ("at,idx,message_id|1,2,x|1,1,y|2,3,z", {"sequence": "at"}, "`idx` may order them", {"sequence": "idx"}, 12),
-    ("seq,pod|1,a|2,a|3,a|1,b|3,b", {"gaps": True}, "--field group=NAME", {"field": "group=pod"}, 12),
+    ("seq,pod|1,a|2,a|3,a|1,b|3,b", {"gaps": True}, "--process each", {"process": "each"}, 12),
     ("seq,version,key|1,1,a|x,2,a|3,3,a", {}, "17-3; give another --sequence", {"sequence": "version"}, 0),
     ("seq,key|999,a|1.001,a|1.000,a", {}, "give --thousands .", {"thousands": "."}, 12),
     (

@@ -156,10 +156,9 @@ def test_a_log_with_one_message_says_that_there_was_nothing_to_compare(tmp_path)
     assert result.holds and result.as_json()["answer"].startswith("holds: nothing to compare")
 
 
-def test_a_short_exchange_with_clocks_says_that_it_has_no_pair():
+def test_a_short_exchange_with_only_clocks_is_incomplete():
     found = precede.audit(Path(__file__).parents[1] / "data" / "logs" / "lab.log").as_json()
-    assert found["exit_code"] == 0 and found["answer"].startswith("no violation")
-    assert found["answer"].endswith("because the log is complete and no process gets two causally ordered messages")
+    assert found["exit_code"] == 3 and "vector clocks alone" in found["answer"]
 
 
 def test_a_field_that_makes_each_message_an_execution_is_no_excuse(tmp_path):
@@ -174,7 +173,7 @@ def test_another_execution_does_not_make_up_for_hidden_pairs(tmp_path):
     short = write_log(tmp_path, LOGS_BY_CAUSE["different-consumers"][0], "short.ndjson")
     assert "in hidden.ndjson, no two messages" in precede.audit([good, hidden], key="k").as_json()["answer"]
     result = precede.audit([good, short], separate=True)
-    assert result.holds and "; not compared: 1 execution without an ordered pair; 2 logs" in result.as_json()["answer"]
+    assert result.holds and "; not compared: 1 execution without an ordered pair" in result.as_json()["answer"]
 
 
 def test_holds_counts_the_receive_spans_without_a_handler(tmp_path):

@@ -105,8 +105,10 @@ def is_true(condition, words, files):
     def is_true_part(part):
         if "each file ends before" in part:
             return rows == sorted(rows, key=lambda row: row["time"])
-        if part == "each file is a process":
+        if part in ("each file is a process", "each is a process"):
             return len(set(services)) == len(services)
+        if part.startswith("`") and part.endswith("are one process"):  # a user would write --process
+            return False
         return any(phrase in part for phrase in ["one log", "the times say", *(f"`{one}`" for one in services)])
 
     return all(map(is_true_part, condition.split(", and ")))
@@ -169,8 +171,7 @@ def test_a_log_that_is_cut_at_random_never_gets_the_opposite_verdict(tmp_path):
         report = follow_true_reading(words, files, folder / "report.json")
         found, services = report["exit_code"], [rows[0]["service"] for rows in files.values()]
         if patterns is UNTELLING_NAMES and "service" in without and len(set(services)) < len(services):
-            # No tool can know which of these files are one process, so the verdict says what it assumed.
-            assert found == 3 or (found in (0, expected) and "each file as one process" in report["answer"]), words
+            assert found in (3, expected), words  # only the user knows which of these files are one process
             stated = [f"--process={service}={path}" for service, path in zip(services, files, strict=True)]
             found = follow_true_reading([*words, *stated], files, folder / "report.json")["exit_code"]
         assert found == expected or (found == 3 and "time" in without), words
@@ -443,7 +444,7 @@ def test_a_stated_word_leaves_other_similar_files_apart(tmp_path):
     files = {"shop.log": "+w@0 +x@1 +y@2 +z@3", "mail-1.log": "w@1 x@4", "mail-2.log": "y@5 z@8"}
     save_timed_events(tmp_path, files | {"worker-1.log": "y@4 z@5", "worker-2.log": "w@7 x@8"})
     assert codes(tmp_path) == [3, 0, 12]
-    assert codes(tmp_path, field="process=(word mail)", together="all") == [0]
+    assert codes(tmp_path, field="process=(word mail)", together="all") == [3, 0, 12]  # one worker may follow the other
 
 
 def test_a_stated_word_is_checked_and_so_is_the_guess_for_the_other_files(tmp_path):
@@ -452,12 +453,6 @@ def test_a_stated_word_is_checked_and_so_is_the_guess_for_the_other_files(tmp_pa
     assert codes(tmp_path, field="process=(word mail)", together="all")[0] == 3
     with pytest.raises(UsageError, match="the word mial; their first words are mail, node, shop"):
         precede.audit(tmp_path, field="process=(word mial)")
-
-
-def test_the_report_says_that_similar_files_are_taken_to_be_two_processes(tmp_path):
-    save_timed_events(tmp_path, {"mail-1.log": "+x@0 +y@1", "mail-2.log": "x@2 y@3"})
-    assert "taking each file as one process" in precede.audit(tmp_path).json["answer"]
-    assert precede.audit(tmp_path, field="process=(path)").json["restrictions"] == []
 
 
 def test_an_index_after_another_suffix_than_log_may_name_a_process(tmp_path):

@@ -62,10 +62,12 @@ def audit_text(folder, text):
     ],
 )
 def test_small_logs_give_their_right_answers(capsys, name, parser, code, events, messages):
-    """Each case has a log in tests/data/logs, its --parser or None, and the expected exit code and counts."""
+    """Each case has a log in tests/data/logs, its --parser or None, its exit code if it had ids, and its counts."""
     exit_code, found = run_audit(capsys, LOGS / name, *(["--parser", parser] if parser else []))
     (one,) = found["executions"]
-    assert (exit_code, one["events"], one["messages"]) == (code, events, messages)
+    assert (one["events"], one["messages"]) == (events, messages)
+    assert exit_code == (3 if one["messages_from"] == "vector clocks" else code)
+    assert (one["verdict"] == "incomplete") == (code == 3)
     assert [(p["line"], "host" in p["text"]) for p in one["problems"]] == [(2, True)] * (code == 3)
     assert not any(log["passed_over"]["count"] for log in found["logs"])
 

@@ -1,4 +1,4 @@
-"""An audit with --sequence names its grouping, and gives the command for another one under which the answer differs.
+"""An audit with --sequence names its grouping, and gives a command for each one if their answers differ.
 
 Each test follows the command that it is given.
 """
@@ -68,23 +68,23 @@ class TestOneMoreKey:
     def test_two_healthy_streams(self, run, name, ending):
         write(f"a.{ending}", f"{name} seq", interleave(3))
         code, lines = run(f"precede audit a.{ending} --sequence seq")
-        assert code == 12 and lines[0].endswith("3 regressions in 6 records, compared in the whole log")
+        assert code == 3 and f"whether the positions count for each `{name}`" in lines[0]
         command = f"precede audit a.{ending} --sequence seq --key {name}"
-        assert lines[1] == f"`seq` rises for each `{name}`; if that grouping is right: {command}"
+        assert lines[1] == f"if `seq` counts for each `{name}`: {command}"
+        assert run(read_command(lines[2]))[1][0].endswith("3 regressions in 6 records, compared in the whole log")
         code, lines = run(command)
         assert code == 0 and lines[0].startswith(f"holds: `seq` rises for each `{name}`, in the 6 records")
 
     def test_a_key_settles_whether_a_guessed_consumer_counts_by_itself(self, run):
         write("a.csv", "node seq", interleave(3))
         code, lines = run("precede audit a.csv --sequence seq")
-        assert code == 3 and lines[1].endswith("--key node") and run(read_command(lines[1]))[0] == 0
+        assert code == 3 and [run(read_command(line))[0] for line in lines if "precede audit" in line] == [0, 12, 0]
 
-    def test_a_counter_that_begins_again_gets_one_verdict(self, run):
+    def test_a_counter_that_begins_again_may_count_for_each_boot(self, run):
         write("a.ndjson", "device boot seq", [("d1", "b1", n) for n in (1, 2, 3)] + [("d1", "b2", n) for n in (1, 2)])
         code, lines = run("precede audit a.ndjson --sequence seq --key device")
-        assert code == 12 and not any("incomplete" in line for line in lines)
-        assert lines[1].startswith("`seq` rises for each `device` and `boot`;")
-        assert lines[1].endswith(format_command("--key", "device,boot")) and run(read_command(lines[1]))[0] == 0
+        [line] = (line for line in lines if line.startswith("if `seq` counts for each `device` and `boot`:"))
+        assert code == 3 and line.endswith(format_command("--key", "device,boot")) and run(read_command(line))[0] == 0
 
     def test_a_field_that_explains_the_repeats_and_shows_a_swap(self, run):
         write("a.csv", "p offset", [(0, 1), (0, 2), (0, 3), (1, 1), (1, 3), (1, 2)])
@@ -95,7 +95,7 @@ class TestOneMoreKey:
     def test_the_streams_stay_apart_under_the_new_key(self, run):
         write("a.csv", "partition symbol seq", [(part, *row) for part in (0, 1) for row in interleave(2)])
         code, lines = run("precede audit a.csv --sequence seq")
-        assert code == 12 and lines[1].endswith(format_command("--key", "partition,symbol"))
+        assert code == 3 and lines[1].endswith(format_command("--key", "partition,symbol"))
         assert run(read_command(lines[1]))[0] == 0
 
     def test_offsets_without_a_gap_need_a_partition(self, run):
@@ -105,7 +105,7 @@ class TestOneMoreKey:
 
     def test_the_field_with_the_fewest_values_is_named(self):
         write("a.csv", "batch symbol seq", [(f"{row[0]}{n // 4}", *row) for n, row in enumerate(interleave(4))])
-        assert audit("a.csv", sequence="seq").as_json()["alternative"]["grouping"] == ["symbol"]
+        assert audit("a.csv", sequence="seq").as_json()["readings"][0]["command"].endswith("--key symbol")
 
     @pytest.mark.parametrize(
         ("header", "rows"),
@@ -137,16 +137,16 @@ class TestOneFieldLess:
     def test_one_counter_that_runs_backwards(self, run, file, position, name):
         write(file, f"{position} {name}", ONE_COUNTER)
         code, lines = run(f"precede audit {file} --sequence {position}")
-        assert code == 0 and lines[0].startswith(f"holds: `{position}` rises for each `{name}`,")
-        assert lines[1].startswith(f"in the whole log, the consumer got {position} 3 after 4")
+        assert code == 3 and lines[1].startswith(f"if `{position}` counts in the whole log:")
+        assert run(read_command(lines[2]))[1][0].startswith(f"holds: `{position}` rises for each `{name}`,")
         code, lines = run(read_command(lines[1]))
         assert code == 12 and lines[0].endswith("1 regression in 6 records, compared in the whole log")
 
     def test_gaps_that_the_other_senders_fill(self, run):
         write("a.csv", "seq sender", [(number, ["bob", "ann"][number % 2]) for number in range(1, 6)])
         code, lines = run("precede audit a.csv --sequence seq --gaps")
-        assert code == 12 and lines[1].startswith("`seq` rises without a gap in the whole log;")
-        assert run(read_command(lines[1]))[0] == 0
+        assert code == 3 and lines[1].startswith("if `seq` counts in the whole log:")
+        assert [run(read_command(line))[0] for line in lines[1:3]] == [0, 12]
 
     @pytest.mark.parametrize(
         ("header", "rows", "options"),
@@ -165,24 +165,22 @@ class TestOneFieldLess:
 class TestSamples:
     @pytest.mark.slow
     @pytest.mark.parametrize("ending", ["ndjson", "json", "parquet"])
-    def test_the_advice_for_a_long_log_names_its_sample(self, ending):
+    def test_a_long_log_gets_the_same_commands(self, ending):
         write(f"a.{ending}", "symbol seq", interleave(MAX_ENTRIES))
-        command = f"precede audit a.{ending} --sequence seq --key symbol"
-        assert audit(f"a.{ending}", sequence="seq").as_json()["alternative"] == {
-            "grouping": ["symbol"],
-            "verdict": "holds",
-            "sampled_records": 1000,
-            "command": command,
-            "text": f"in the first 1,000 records, `seq` rises for each `symbol`; if that grouping is right: {command}",
-        }
+        report = audit(f"a.{ending}", sequence="seq").as_json()
+        assert report["readings"][0]["command"] == f"precede audit a.{ending} --sequence seq --key symbol"
 
     @pytest.mark.slow
-    def test_one_counter_is_pointed_out_although_its_fault_comes_later(self, run):
-        numbers = [*range(MAX_ENTRIES), MAX_ENTRIES + 1, MAX_ENTRIES]
-        write("a.ndjson", "seq source", [(number, "ab"[number % 2]) for number in numbers])
-        code, lines = run("precede audit a.ndjson --sequence seq")
-        assert code == 0 and lines[1].startswith("records were not compared in the whole log; if they share")
-        assert run(read_command(lines[1]))[0] == 12
+    def test_a_field_that_explains_a_few_swaps_is_mentioned_with_its_sample(self):
+        write("a.csv", "symbol seq", [("ab"[n % 2], n) for n in (1, 3, 2, *range(4, 2 * MAX_ENTRIES))])
+        report, command = audit("a.csv", sequence="seq").as_json(), "precede audit a.csv --sequence seq --key symbol"
+        assert report["exit_code"] == 12 and report["alternative"] == {
+            "grouping": ["symbol"],
+            "verdict": "holds",
+            "sampled_records": 999,
+            "command": command,
+            "text": f"in the first 999 records, `seq` rises for each `symbol`; if that grouping is right: {command}",
+        }
 
     @pytest.mark.parametrize(
         ("file", "header", "rows"),
@@ -199,13 +197,13 @@ class TestSamples:
             monkeypatch.setattr("sys.stdin", log)
             followed = audit("-", sequence="seq", follow=True).as_json()
         assert (followed["answer"], followed["grouping"]) == (whole["answer"], whole["grouping"])
-        text = followed["alternative"]["text"]
-        assert followed["lines"][-2] == text
-        assert text.replace(" --follow", "").replace("audit -", f"audit {file}") == whole["alternative"]["text"]
+        for one, other in zip(followed["readings"], whole["readings"], strict=True):
+            assert one["command"].replace(" --follow", "").replace("audit -", f"audit {file}") == other["command"]
+        assert followed["lines"][-2].endswith(followed["readings"][-1]["command"])
 
     def test_a_table_in_memory_gets_arguments_in_place_of_a_command(self):
         table = pa.table(list(zip(*interleave(3), strict=True)), names=["symbol", "seq"])
-        assert audit(table, sequence="seq").as_json()["alternative"]["command"] == "audit(..., key='symbol')"
+        assert audit(table, sequence="seq").as_json()["readings"][0]["command"] == "audit(..., key='symbol')"
         assert audit(table, sequence="seq", key="symbol")
 
 
@@ -214,8 +212,8 @@ class TestOneVerdict:
         payloads = [{"device": "m4", "count": 50 + n, "sentAt": f"2025-04-02T08:{n}1:09Z"} for n in (2, 1, 0)]
         write("a.json", "type payload", [("up", payload) for payload in payloads])
         code, lines = run("precede audit a.json --sequence payload.count --key payload.device")
-        assert code == 12 and lines[1].endswith("--field time=payload.sentAt --order time")
-        assert run(read_command(lines[1]))[0] == 0
+        assert code == 3 and lines[1].endswith("--field time=payload.sentAt --order time")
+        assert [run(read_command(line))[0] for line in lines[1:3]] == [0, 12]
 
     def test_without_times_the_records_must_be_saved_in_the_other_order(self, run):
         write("a.json", "seq", [(3,), (2,), (1,)])

@@ -16,7 +16,7 @@ from precede.checker.audit.readers.span_assembly import assemble_events
 from precede.checker.audit.readers.span_files import read_span_file
 from precede.checker.audit.readers.spans import SpanEvents
 from precede.checker.cli import run
-from tests.common.fixtures.audit_logs import write_log
+from tests.common.fixtures.audit_logs import follow_reading, write_log
 from tests.common.fixtures.audit_spans import ORDERED_PAIR, span
 from tests.common.support.sampling import SEED, scale_budget
 
@@ -49,7 +49,8 @@ RECORDINGS = {  # the key attribute, and the orders that the application applied
 def test_each_recording_has_the_verdict_of_its_application(tmp_path, name, has_scope):
     key, reordered = RECORDINGS[name]
     text = (DATA / f"{name}.json").read_text()
-    result = precede.audit(write_log(tmp_path, text if has_scope else text.replace('"scope":', '"x":')), key=key)
+    log = write_log(tmp_path, text if has_scope else text.replace('"scope":', '"x":'))
+    result = precede.audit(log, key=key, skew=0 if "competing" in name else None)  # those replicas share a machine
     assert result.exit_code == (12 if reordered else 0), result
     assert "thread pool" in repr(result)
     if key:
@@ -143,8 +144,10 @@ RECEIPTS = {
 @pytest.mark.parametrize("name", RECEIPTS)
 def test_a_receive_span_is_a_handler_a_poll_or_undecided(tmp_path, name):
     code, *lines = RECEIPTS[name]
-    result = precede.audit(write_log(tmp_path, SENDS + "".join(lines)), key="k")
+    result = precede.audit(write_log(tmp_path, SENDS + "".join(lines)), key="k", skew=0)
     assert result.exit_code == code, result
+    if name == "until that takes its next message":
+        assert follow_reading(precede.audit(tmp_path, key="k"), "all processes share one clock") == 0
     if code == 3:
         assert "two-readings" in repr(result) and result.keys["undecided"] == ["7"]
 
@@ -184,8 +187,10 @@ def test_a_span_that_may_not_cover_its_handler_decides_no_race(tmp_path, name):
     for number, delivery in enumerate(deliveries):
         text += row("s", "Producer", f"a{number}", "", 2 * number, 2 * number + 1, "z", delivery[-1])
         text += row("c", "Consumer", f"b{number}", f"a{number}", *delivery)
-    result = precede.audit(write_log(tmp_path, text), key="k")
+    result = precede.audit(write_log(tmp_path, text), key="k", skew=0)
     assert (result.exit_code, result.keys["undecided"]) == (code, ["7"] if code == 3 else []), result
+    if code != 3 and len({replica for _, _, replica, _ in deliveries}) > 1:
+        assert follow_reading(precede.audit(tmp_path, key="k"), "all processes share one clock") == code
 
 
 def test_polls_that_end_in_reverse_are_no_violation_if_they_may_be_handlers(tmp_path):

@@ -11,7 +11,6 @@ from precede.checker.audit import file_readings
 from precede.checker.cli import run
 from precede.checker.support.errors import UsageError
 
-ASSUMED = "taking each file as one process (--process NAME=FILE,FILE joins files)"
 GC_LOG = "[0.004s][info][gc] Using G1\n"
 
 
@@ -61,7 +60,7 @@ def follow(result):
     ],
 )
 def test_paths_that_name_processes_in_several_ways_need_at_most_one_round(tmp_path, pattern, capsys):
-    assert precede.audit(write(tmp_path / "ok", shop(), pattern, ["service"])).json["restrictions"] == [ASSUMED]
+    assert precede.audit(write(tmp_path / "ok", shop(), pattern, ["service"])).holds
     result = precede.audit(write(tmp_path / "bad", shop(True), pattern, ["service"]))
     codes = follow(result)
     assert result.exit_code == 3 and codes["each file is a process"] == 0 and set(codes.values()) == {0, 12}
@@ -105,7 +104,7 @@ def test_untimed_runs_with_their_own_ids_hold_in_any_order(tmp_path):
     for name in "ab":
         write(tmp_path / name, shop(run=name), "{service}.log", ["time"])
     result = precede.audit(tmp_path)
-    assert result.exit_code == 0 and "2 logs were taken as separate runs" in result.json["answer"]
+    assert (result.exit_code, result.json["executions_total"]) == (0, 2)
 
 
 @pytest.mark.slow
@@ -115,7 +114,7 @@ def test_the_only_naming_that_fits_gives_the_verdict(tmp_path, is_stored):
         write(tmp_path / "logs" / name, shop(), "{service}.log", ["service"])
     report = precede.audit(tmp_path / "logs", out=tmp_path / "out" if is_stored else None).json
     assert (report["exit_code"], [one["processes"] for one in report["executions"]]) == (0, [3, 3])
-    assert "taking names such as `board` as the processes" in report["answer"]
+    assert "only one reading fits: names such as `board` are the processes" in report["notes"]
 
 
 def test_two_senders_are_not_joined_because_they_use_the_same_ids(tmp_path):
@@ -134,7 +133,7 @@ def test_too_many_readings_are_not_tried(tmp_path, monkeypatch):
 def test_the_user_can_say_which_files_are_one_process(tmp_path, files):
     names = {("till", "send"): "producer", ("till", "deliver"): "consumer"}
     rows = [row | {"service": names.get((row["service"], row["op"]), row["service"])} for row in shop(True)]
-    assert precede.audit(write(tmp_path, rows, "{service}.log", ["service"])).json["restrictions"] == [ASSUMED]
+    assert precede.audit(write(tmp_path, rows, "{service}.log", ["service"])).exit_code == 3
     assert "till had seen" in precede.audit(tmp_path, process={"till": files}).json["answer"]
 
 
@@ -149,8 +148,8 @@ def test_stated_files_overrule_a_field_that_the_user_disowns(tmp_path):
         ({"process": "web.log"}, ["service"], "write NAME=FILE,FILE"),
         ({"process": "a=wbe.log"}, ["service"], "wbe.log matches none of the files"),
         ({"process": ["a=web.log", "b=w*"]}, ["service"], "to both a and b"),
-        ({"process": "a=web.log"}, [], "has a field for the process"),
-        ({"process": "a=web.log", "sequence": "id"}, [], "not --sequence"),
+        ({"process": "a=web.log"}, [], "to join files, give --field process= too"),
+        ({"process": "a=web.log", "sequence": "id"}, [], "either `each` or `service`"),
     ],
 )
 def test_a_mistaken_process_is_refused(tmp_path, options, without, message):

@@ -9,7 +9,7 @@ import pytest
 
 import precede
 from precede.checker.support.errors import UsageError
-from tests.common.fixtures.audit_logs import write_log
+from tests.common.fixtures.audit_logs import follow_reading, write_log
 from tests.common.support.audit_comparison import assert_same
 
 CASES = Path(__file__).parents[1] / "cases" / "logs"
@@ -41,7 +41,7 @@ def audit_both_ways(monkeypatch):
     ("name", "options", "code", "text"),
     [
         ("two-pods.json", KAFKA_KEY, 3, "key o1: orders o1-created is handled after orders o1-cancelled"),
-        ("two-pods.json", KAFKA_KEY | {"skew": 30}, 0, "not compared: 1 pair of one key whose sends have no causal"),
+        ("two-pods.json", KAFKA_KEY | {"skew": 30, "process": "each"}, 0, "not compared: 1 pair of one key whose"),
         ("two-pods-control-one-pod.json", KAFKA_KEY, 12, "o1-cancelled"),
         ("failed-error-text-late-retry.ndjson", OFFSETS | ALLOW, 12, "offset 11 after 12"),
         ("failed-level-late-retry.ndjson", OFFSETS | ALLOW, 12, "offset 11 after 12"),
@@ -60,6 +60,10 @@ def audit_both_ways(monkeypatch):
 def test_the_logs_that_once_hid_their_faults(audit_both_ways, name, options, code, text):
     report = audit_both_ways(CASES / name, **options)
     assert report["exit_code"] == code and text in report["answer"]
+
+
+def test_the_second_pod_may_have_replaced_the_first():
+    assert follow_reading(precede.audit(CASES / "two-pods.json", skew=30, **KAFKA_KEY), "each is a process") == 0
 
 
 def two_pods(gap):

@@ -47,6 +47,7 @@ def rows(columns, events):
 KEY, TOGETHER, LAST = {"key": "cart"}, {"together": "run"}, {"attempt": "last"}
 PLAIN = rows("", "a,send,1|a,send,2|b,deliver,2|b,deliver,1")
 KEYED = rows(",cart", "a,send,1,k|a,send,2,k|b,deliver,2,k|b,deliver,1,k")
+SAME_TIME = rows(",cart,time", "a,send,1,k,10:00Z|a,send,2,k,10:00Z|job-1,deliver,2,k,11:00Z|job-2,deliver,1,k,11:00Z")
 REPLICAS = rows(",cart,time,group", "a,send,1,k,10,|a,send,2,k,11,|v,deliver,2,k,20,g|w,deliver,1,k,23,g")
 UNTIMED = REPLICAS.replace("time", "tick")
 SENDERS = rows(
@@ -226,7 +227,9 @@ REMEDIES = [
     Remedy("give --sequence meta.seq", NESTED, 0, SEQUENCE, {"sequence": "meta.seq"}),
     Remedy("or --sequence items.seq", NESTED, 12, SEQUENCE, {"sequence": "items.seq"}),
     Remedy("mend or remove such lines", "Got seq=1|Got seq=2, seq=1|Got seq=3", 0, SEQUENCE, edit=(", seq=1", "")),
-    Remedy("audit each alone", "seq,pod|1,a|2,a|3,a|1,b|3,b", 12, SEQUENCE | {"gaps": True}, edit=("1,a|2,a|3,a|", "")),
+    Remedy(
+        "audit each file alone", "seq,pod|1,a|2,a|3,a|1,b|3,b", 12, SEQUENCE | {"gaps": True}, edit=("1,a|2,a|3,a|", "")
+    ),
     Remedy(
         "came too late; log `ok` or `failed`",
         "seq,event|1,got|1,failed|2,got|1,got",
@@ -258,6 +261,8 @@ REMEDIES = [
     Remedy(problem("no-times"), UNTIMED, 12, KEY, {"order": "lines"}),
     Remedy(problem("clock-skew"), REPLICAS.replace("k,20", "k,9"), 12, KEY, {"skew": 3}),
     Remedy(problem("within-skew"), REPLICAS, 12, KEY | {"skew": 5}, {"skew": 1}),
+    Remedy(problem("coarse-times"), SAME_TIME, 12, KEY, {"field": "time=", "order": "lines"}),
+    Remedy(problem("mixed-zones"), SAME_TIME.replace("2,k,11:00Z", "2,k,11:30"), 0, KEY, edit=("11:30", "11:30Z")),
     Remedy(problem("reversed-by-time"), SENDERS, 0, KEY, {"skew": 10}),
     Remedy(problem("reversed-by-time"), SENDERS, 12, KEY, edit=("q,send", "p,send,3,j,3|q,deliver,3,j,4|q,send")),
     Remedy(
@@ -333,20 +338,20 @@ REMEDIES = [
     Remedy(
         "say which with --parser",
         'a b {"a":1,"b":1} recv|a b {"a":2,"b":2} recv|c b {"a":2,"b":3,"c":1} recv',
-        0,
+        3,
         then=TOGETHER | {"parser": rf"(?:[ac] )?{EVENT} (?<event>.*)"},
         added='a {"a":1} send|a {"a":2} send|c {"c":1} send',
     ),
     Remedy(
         problem("bad-clock"),
         CLOCKS.replace('"b":2', '"b":x'),
-        0,
+        3,
         {"parser": rf"{EVENT} (?<event>.*)"},
         edit=(":x", ":2"),
     ),
-    Remedy(problem("no-own-component"), CLOCKS + '|bb {"a":2,"b":3} stop', 0, edit=("bb", "b")),
+    Remedy(problem("no-own-component"), CLOCKS + '|bb {"a":2,"b":3} stop', 3, edit=("bb", "b")),
     Remedy(
-        problem("unknown-process"), CLOCKS + '|b {"a":2,"b":3,"c":1} recv', 0, then=TOGETHER, added='c {"c":1} send'
+        problem("unknown-process"), CLOCKS + '|b {"a":2,"b":3,"c":1} recv', 3, then=TOGETHER, added='c {"c":1} send'
     ),
     Remedy(problem("nothing-new"), OVERTAKEN_RECORDS, 12, then={"field": "message=ref"}),
     Remedy(
@@ -358,7 +363,7 @@ REMEDIES = [
         12,
         then={"parser": rf"{EVENT} (?<kind>\w+) .*#(?<message>\w)"},
     ),
-    Remedy(problem("nothing-new"), CLOCKS + '|b {"a":2,"b":3} recv', 0, then={"other": "recv"}),
+    Remedy(problem("nothing-new"), CLOCKS + '|b {"a":2,"b":3} recv', 3, then={"other": "recv"}),
 ]
 LATE_FAILURE = rows(",cart", "a,send,1,k|a,send,2,k|b,deliver,1,k|b,deliver,2,k|b,failed,2,k|b,deliver,2,k")
 WHOLE = {"follow": False, "window": None}
@@ -394,7 +399,7 @@ FOLLOW_REMEDIES = [
     Remedy("or audit the log without --follow", FAR_APART, 0, KEY | {"window": 1}, WHOLE),
     Remedy("raise --window", "seq,cart|2,a|1,b|1,a", 12, KEY | {"sequence": "seq", "window": 1}, {"window": 9}),
     Remedy("give --key FIELD", REPLICAS.replace("cart", "order_id"), 12, then={"key": "order_id"}),
-    Remedy("clocks have none; leave out --follow", CLOCKS, 0, then=WHOLE),
+    Remedy("clocks have none; leave out --follow", CLOCKS, 3, then=WHOLE),
     Remedy(
         "the whole log; leave out --follow",
         span("c", "CONSUMER", "1", 1, seq="2") + span("c", "CONSUMER", "2", 5, seq="1"),
@@ -451,7 +456,7 @@ def test_following_the_advice_gives_a_verdict(run, remedy):
     assert remedy.advice in text and code in (None, 3), text
     texts = [remedy.log.replace(*remedy.edit), *filter(None, [remedy.added])]
     code, text = run(texts, remedy.first | remedy.then)
-    assert code == remedy.code, text
+    assert code == remedy.code and (code != 3 or "vector clocks alone" in text), text  # only ids settle that
 
 
 RISING, NO_SENDER = "seq,sender|1,a|2,a", "seq,key|3,a|4,a"
@@ -517,8 +522,9 @@ def test_the_advice_on_a_file_without_events(tmp_path):
 def test_each_problem_with_advice_has_a_test():
     without_advice = {"spans-and-lines", "dropped-links", "concurrent", "too-large", "received-twice", "gap"}
     without_advice |= {"clock-decreases", "ahead-of-owner", "clocks-disagree"}
+    tested_elsewhere = {"equal-times", "no-dependencies"}
     tested = {remedy.advice for remedy in REMEDIES}
-    assert {code for code in PROBLEM_CODES if problem(code) not in tested} == {*without_advice, "equal-times"}
+    assert {code for code in PROBLEM_CODES if problem(code) not in tested} == {*without_advice, *tested_elsewhere}
     assert set(map(cause, CAUSES)) <= tested
 
 

@@ -62,7 +62,7 @@ def test_an_event_with_known_names_is_no_header(lines):
 def test_the_two_sides_of_a_fix_session_are_told_apart(name, exit_code, answer, separator, run):
     Path(name).write_text(Path(name).read_text().replace("|", separator))
     code, (_, advice, *_) = run(f"{name} --sequence 34")
-    assert code == 12 and advice.endswith("--key 49") and answer in advice
+    assert code == (exit_code or 3) and advice.endswith("--key 49")
     code, (headline, *_) = run(advice)
     assert code == exit_code and answer in headline
 

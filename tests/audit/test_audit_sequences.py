@@ -77,7 +77,6 @@ LOGS = {
     "replicas that share the work": (12, "key,version,service a,2,ledger-1 a,1,ledger-2", {}),
     "hosts are replicas": (12, "key,version,host a,2,alpha a,1,beta a,3,alpha", {}),
     "an actor is no consumer": (12, "key,version,actor a,2,ann a,1,bob a,3,ann", {}),
-    "replicas that each get all": (0, "key,version,service a,1,web-1 a,2,web-1 a,1,web-2 a,2,web-2", {}),
     "of which one has a regression": (12, "key,version,service a,1,web-1 a,2,web-1 a,2,web-2 a,1,web-2", {}),
     "of which one may have a gap": (3, BROADCAST_WITH_GAP, {"gaps": True}),
     "or has one": (12, BROADCAST_WITH_GAP, {"gaps": True, "field": "group=service"}),

@@ -155,6 +155,43 @@ def test_the_declared_dependency_of_a_send_is_replayed(tmp_path):
     assert replay(tmp_path, "gk")["verdict"] == "different step"
 
 
+def overtake(folder):
+    """Log a run of gk in which 3 gets 2.1 before 1.1, on which it does not depend."""
+    group = LoggedGroup("gk")
+    group.send(1)
+    group.pass_frames(1, 2)
+    group.send(2, depends_on=None)
+    group.pass_frames(2, 3)
+    group.pass_frames(1, 3)
+    group.write_logs(folder)
+    return group
+
+
+def test_a_semantic_model_is_judged_by_its_dependencies(tmp_path):
+    group = overtake(tmp_path)
+    assert precede.audit(tmp_path).exit_code == precede.audit(tmp_path, model="gk").exit_code == 0
+    group.steps[2][-1]["depends_on"] = 1
+    group.write_logs(tmp_path)
+    assert precede.audit(tmp_path).json["answer"].startswith("violated: 2.1 was delivered at process 3 before 1.1")
+
+
+@pytest.mark.slow
+def test_real_nodes_that_overtake_their_dependencies_are_violated(tmp_path):
+    precede.run("gk", processes=2, questions=3, delay=0, out=tmp_path)
+    assert precede.audit(tmp_path).holds
+    lines = (log := tmp_path / "process-2.ndjson").read_text().splitlines(keepends=True)
+    deliveries = [line for line in lines if '"deliver"' in line]
+    log.write_text("".join([*(line for line in lines if line not in deliveries), *reversed(deliveries)]))
+    assert precede.audit(tmp_path, order="lines").exit_code == 12
+
+
+def test_dependencies_that_are_not_recorded_leave_an_overtaking_open(tmp_path):
+    group = overtake(tmp_path)
+    del group.steps[2][-1]
+    group.write_logs(tmp_path)
+    assert list(precede.audit(tmp_path).json["executions"][0]["problem_counts"]) == ["no-dependencies"]
+
+
 @pytest.mark.parametrize(("ran", "model"), [("sa", "gk"), ("sa", "ks"), ("gk", "sa"), ("ks", "rst"), ("ks", "null")])
 def test_the_logs_do_not_follow_another_model(capsys, tmp_path, ran, model):
     record_run(tmp_path, ran)

@@ -10,7 +10,7 @@ import precede
 from precede.checker.audit.follow.stream import follow
 from precede.checker.audit.readers.sources import ReadOptions
 from precede.checker.cli import run
-from tests.common.fixtures.audit_logs import run_audit, write_log
+from tests.common.fixtures.audit_logs import follow_reading, run_audit, write_log
 from tests.common.fixtures.audit_spans import B_THEN_A, CREATED, ORDERED_PAIR, A, B, span
 from tests.common.support.sampling import SEED, scale_budget
 
@@ -26,7 +26,7 @@ EXIT_CODES = {
     12: "http-hop.json, retry-republished.json, failed-then-redelivered.json, long-poll-hides.json, "
     "unlinked-consumer.json, hex-case.json, empty-parts.json, other-signals.json, cut-last-line.json, zipkin.json, "
     f"jaeger.json, cloudwatch.json, loki.json, docker-json.json, per-file {PER_FILE}, follow-keys.ndjson --key key, "
-    f"replicas-one-key.json --key {KEY}, handlers-overlap.json --key {KEY}",
+    f"replicas-one-key.json --key {KEY} --skew 0, handlers-overlap.json --key {KEY}",
 }
 
 
@@ -113,7 +113,7 @@ SPANS = {
         12, A, span("s", "PRODUCER", "b", 3, op="receive"), B_THEN_A,
     ),
     "ECS tasks are replicas": (
-        0, A, B, span("c", "CONSUMER", "1", 5, links="b", **{"aws.ecs.task.arn": "x"}),
+        3, A, B, span("c", "CONSUMER", "1", 5, links="b", **{"aws.ecs.task.arn": "x"}),
         span("c", "CONSUMER", "2", 7, links="a", **{"aws.ecs.task.arn": "y"}),
     ),
     "a consumer without a send": (3, A, span("c", "CONSUMER", "1", 5, links="a"), span("c", "CONSUMER", "2", 7, m="Z")),
@@ -130,6 +130,8 @@ def test_spans_follow_the_conventions(tmp_path, name):
     code, *lines = SPANS[name]
     result = precede.audit(write_log(tmp_path, "".join(lines) + ORDERED_PAIR))
     assert result.exit_code == code, result.as_json()["answer"]
+    if name == "ECS tasks are replicas":  # one may have replaced the other
+        assert follow_reading(result, "each is a process") == 0
 
 
 def test_the_key_may_be_on_the_applications_own_span(tmp_path):

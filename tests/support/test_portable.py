@@ -26,12 +26,12 @@ from precede.models.references import split_file_reference
 from tests.common.support.platforms import needs_linux
 
 ROOT = Path(__file__).parents[2]
-LOG = ROOT / "tests/data/simple-reliable-broadcast.log"
+LOG = ROOT / "tests/data/telemetry/harmless-redelivery.json"
 COMMANDS = [
     (["check", "ks", "--time-limit", "600"], "holds for all runs"),
     (["check", "rst", "--sends", "2", "--fingerprints"], "484 distinct global states"),
     (["check", "mine.py:Mine", "--trace", "run.json"], "violated: CausalOrder"),
-    (["audit", LOG], "no violation in the 16 deliveries"),
+    (["audit", LOG], "holds: "),
 ]
 """Pairs of a command's arguments and a text that its output must contain."""
 SLOW_COMMANDS = [

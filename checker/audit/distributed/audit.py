@@ -45,6 +45,8 @@ def audit_in_partitions(
     """Audit `count` events, the stream "rows" of `events`, and return their row of `PARTS`. Raises CannotPartition."""
     if options.algorithm:
         raise CannotPartition("--model replays its events one after the other")
+    if options.dependencies:
+        raise CannotPartition("the dependencies of a semantic model are followed one after the other")
     size = partitioning.PARTITION_EVENTS
     while True:
         try:

@@ -52,7 +52,7 @@ from .problems import PartitionAnalysis, merge_problems
 from .ranges import Ranges
 from .vector_clocks import CausalCycle
 
-UNUSED_COLUMNS = ["execution", "clock", "unusable", "batch", "earliest_tick", "earliest_time", "latest_end"]
+UNUSED_COLUMNS = ["execution", "clock", "unusable", "has_zone", "batch", "earliest_tick", "earliest_time", "latest_end"]
 COMMON_COLUMNS = ["rank", "position", "tied_position", "time", "tick", "call", "file", "line"]
 ROW_COLUMNS = [*COMMON_COLUMNS, "is_tied", "end", "key", "channel", "word", "trace", "text"]
 STEP_COLUMNS = [*COMMON_COLUMNS, "request", "request_start", "settled", "shows_start"]

@@ -45,21 +45,23 @@ from ..output.report import (
     format_pair_count,
     list_coverage_limits,
 )
+from ..process_readings import join_processes
 from ..readers import detection
 from ..readers.detection import SAMPLE_LINES, SHIVIZ, SPANS, LogFormat, ReadOptions
 from ..readers.encodings import Line, LineBuffer, is_compressed, split_block
 from ..readers.exclusions import list_unread_options
 from ..readers.fields import STANDARD_LAYOUT, unknown_field_error
 from ..readers.parquet_logs import PARQUET_MAGIC
-from ..readers.read_stats import ONE_PROCESS_HINT, LogSurvey, ReadStats, suggest_sequence
+from ..readers.read_stats import ONE_PROCESS_HINT, LogSurvey, ReadStats, mixes_zones, suggest_sequence
 from ..readers.records import Entry, Skipped, build_events_table, pass_over, skip_line
 from ..readers.shiviz import groups_to_record
 from ..readers.sources import Log
 from ..readers.span_files import parse_span_line
-from ..readings import Choice, Restate, format_readings
+from ..readings import ONE_CLOCK, Choice, Restate, format_readings
 from ..tables import shorten
 from .monitor import Finding
 from .monitors import Monitors
+from .rivals import RecentEvents
 from .window import Window, WindowLines
 
 CHUNK_BYTES = 2**16
@@ -121,12 +123,12 @@ def follow(
     window: int,
     emit: Callable[[str], None],
     rules: OrderRules | None = None,
-    on_restrictions: Callable[[list[str]], None] = lambda clauses: None,
+    on_fields: Callable[..., None] = lambda **fields: None,
     restate: Restate = lambda **changes: "precede audit ...",
 ) -> int:
     """Monitor a log until it ends or the user interrupts, and return the exit code. `emit` receives each output line.
 
-    `on_restrictions` receives those of the verdict.
+    `on_fields` receives the JSON fields `restrictions` and `readings` as keywords.
 
     Raises UsageError for a log without message ids, and EnvironmentProblem for an unknown format.
     """
@@ -136,13 +138,16 @@ def follow(
             follower.feed(lines)
     except KeyboardInterrupt:
         follower.analyse_window(follower.line)
-        on_restrictions(follower.list_assumptions())
+        on_fields(restrictions=follower.list_assumptions())
         return follower.report_verdict([f"stopped after line {follower.line:,}"])
     follower.finish()
-    for line in () if follower.output.violations else format_unread_options(follower.stats, options, restate):
+    readings = [*follower.list_readings(restate), *list_unread_readings(follower.stats, options, restate)]
+    readings = [] if follower.output.violations else readings
+    for line in format_readings(readings):
         emit(line)
     exit_code = follower.report_verdict([])
-    on_restrictions(follower.list_restrictions() if exit_code == HOLDS else follower.list_assumptions())
+    restrictions = follower.list_restrictions() if exit_code == HOLDS else follower.list_assumptions()
+    on_fields(restrictions=restrictions, readings=readings)
     return exit_code
 
 
@@ -184,9 +189,9 @@ def add_parser_shape(form: LogFormat, sample: list[Line], lines: list[Line], opt
     return replace(form, layout=detection.add_shape(form.layout, parse_lines(form, sample), options))
 
 
-def format_unread_options(stats: ReadStats, options: ReadOptions, restate: Restate) -> list[str]:
+def list_unread_readings(stats: ReadStats, options: ReadOptions, restate: Restate) -> list[dict[str, str]]:
     """Return the commands for the lines that could be records."""
-    return format_readings(Choice("", list_unread_options(LogSurvey([], options, [stats]))).list_readings(restate))
+    return Choice("", list_unread_options(LogSurvey([], options, [stats]))).list_readings(restate)
 
 
 class _Read(NamedTuple):
@@ -255,6 +260,7 @@ class _Follower:
         self.monitors = Monitors(window, self._report)
         self.latest = WindowLines(name, options.fields)
         self.window: Window | None = None  # over the `latest` lines
+        self.recent = RecentEvents(name, options.words, rules, window)
         self.analysed_line = 0  # the last line that the window has analysed
 
     @property
@@ -314,6 +320,9 @@ class _Follower:
     def analyse_window(self, settle: int = 0, drop: int = 0) -> None:
         """Report what is new in the window, if there is one; see `Window.analyse`."""
         if self.window:
+            if settle and self.latest.spans and not self.output.violations:
+                self.recent.compare(self.latest.read_events())
+            self.window.rules = self.rules._replace(mixes_zones=mixes_zones([self.stats]))
             self._report(self.window.analyse(settle, drop))
             self.analysed_line = self.line
 
@@ -351,9 +360,13 @@ class _Follower:
         execution = self.options.together or self.name
         table = build_events_table(parse_lines(self.form, self.pending), self.form.layout, 0, execution)
         self.pending = []
+        if self.options.processes:
+            table = join_processes(self.options.processes, table)
         self.stats.add(table)
         self.stats.executions.clear()
         needs_window = self._needs_window(table)
+        self.recent.is_audited = needs_window or not (self.stats.keys or self.monitors.times.backward_line)
+        self.recent.add(table)
         if needs_window or (len(self.sample) < SAMPLE_LINES and not self.deliveries):
             self.latest.tables.append(table)  # a field that needs the window may come with the first delivery
         if needs_window:  # which analyses its events later
@@ -382,6 +395,15 @@ class _Follower:
         if self.rules.key and self.stats.events and not self.stats.keys:
             raise unknown_field_error("key", self.rules.key, self.form.layout.examples)
         self.monitors.finish(self.line)
+        self.recent.is_audited &= bool(self.window) or not self.monitors.times.backward_line
+        if not self.output.violations:
+            self.recent.finish()
+
+    def list_readings(self, restate: Restate) -> list[dict[str, str]]:
+        """Return the commands for the readings that disagree."""
+        is_too_close = self.window and "within-skew" in self.window.incomplete_reasons and self.rules.skew
+        choices = [*self.recent.choices.values(), Choice("", ONE_CLOCK if is_too_close else {})]
+        return [reading for choice in choices for reading in choice.list_readings(restate)]
 
     def _find_incomplete_reasons(self) -> Iterator[str]:
         if not self.deliveries and (advice := suggest_sequence([self.stats])):
@@ -414,12 +436,7 @@ class _Follower:
     def _list_further_restrictions(self) -> list[str]:
         """Return the restrictions that `_describe_coverage` does not state."""
         clauses = []
-        if not self.window:
-            if self.stats.keys and self.monitors.collect_evidence(self.options.words).pairs:
-                clauses.append("not compared: one key at different replicas or senders (--key)")
-            if line := self.monitors.times.backward_line:
-                clauses.append(f"not checked: the times, which go backwards in line {line:,}")
-        elif self.window.has_dropped and self.window.totals["unordered"]:
+        if self.window and self.window.has_dropped and self.window.totals["unordered"]:
             _, label = NOT_COMPARED_LABELS["unordered"]
             clauses.append(f"not compared: {label.format('pairs')}")
         if self.form.format == SPANS:
@@ -449,12 +466,12 @@ class _Follower:
         if not reasons:
             evidence = self.window.evidence if self.window else self.monitors.collect_evidence(self.options.words)
             checked = evidence.check()
-            if checked.verdict == Verdict.HOLDS:
+            if checked.verdict == Verdict.HOLDS and not self.recent.choices:
                 clauses = self._describe_coverage(evidence)
                 if not evidence.excuse:  # else the first clause says that there was nothing to compare
                     clauses.insert(0, f"no violation in {deliveries}")
                 self.emit(append_restrictions(f"holds: {'; '.join(clauses)}", self._list_further_restrictions()))
                 return HOLDS
-            reasons = [checked.note]
+            reasons = list(self.recent.choices) if checked.verdict == Verdict.HOLDS else [checked.note]
         self.emit("; ".join([f"incomplete: no violation in {deliveries}", *reasons, *assumed]))
         return INCOMPLETE

@@ -24,6 +24,8 @@ from .ordered_pairs import CausalFlow, CausalOrder, OrderingGroups, Weights, com
 
 HAS_EARLY = "a delivery is early"
 """The log question (see `scope`) that decides whether concurrent requests must be told apart."""
+DEFAULT_SKEW = 0.1
+"""By how many seconds the clocks of two processes may differ, unless the user says otherwise."""
 
 
 class OrderRules(NamedTuple):
@@ -31,10 +33,12 @@ class OrderRules(NamedTuple):
 
     key: str | None = None  # the field of --key; without one, each process must be in order as a whole
     attempt: str = "successful"  # which attempt of a message counts: the "first", "last" or first "successful" one
-    skew: float = 0.0  # in seconds
+    skew: float = DEFAULT_SKEW  # in seconds
     order: str | None = None  # what orders the events of a process: "lines", "time", or None if both must agree
     has_row_order: bool = True  # whether lines order the events with equal times; the rows of a Spark DataFrame do not
     merges: bool = False  # with the order "time": whether each file keeps the order of its lines
+    mixes_zones: bool = False  # whether some times have a zone, and others have none
+    keeps_processes: bool = False  # whether the user has said that no two processes are one
 
 
 class Pairs(NamedTuple):
@@ -107,6 +111,7 @@ class Handlers:
     position: Array  # its index within its process; the members of an unordered batch share one
     start: Array  # when its handler ran, in the log's unit
     end: Array
+    uses_lines: bool  # whether these two are only the ranks of the lines
     consumer: Array  # an index into `consumers`
     key_of_event: Array  # an index into `key_names`, or -1
     # For each message:
@@ -165,11 +170,12 @@ class Handlers:
     def _find_intervals(self, attempts: Array) -> tuple[Array, Array]:
         """Return when each event starts and ends. With --order lines, a line of a single file may stand for a time."""
         time, scope = self.execution.time, self.execution.scope
+        self.uses_lines = False
         if self.has_ends:
             return time, np.fmax(time, self.table["end"].to_numpy())
         has_ordered_lines = self.rules.order == "lines" and (self.execution.file == self.execution.file[0]).all()
         if has_ordered_lines and scope.any("a delivery has no time", np.isnan(time[attempts]).any()):
-            time = scope.rank_events(len(time)).astype(np.float64)
+            time, self.uses_lines = scope.rank_events(len(time)).astype(np.float64), True
         return time, time
 
     def _mark_failures(self, attempts: Array) -> None:
@@ -240,9 +246,11 @@ class Handlers:
 
     @property
     def skew(self) -> float:
-        """The tolerance between two processes in the log's unit; infinite if their clocks contradict --skew."""
+        """The tolerance between two processes in the log's unit; infinite if their times cannot be compared."""
         largest = self.execution.scope.maximum("the largest time", np.fmax.reduce(np.abs(self.start), initial=0))
-        if self.contradiction > self.rules.skew:
+        if self.uses_lines:
+            return np.inf if self.contradiction else 0.0
+        if self.contradiction > self.rules.skew or self.rules.mixes_zones:
             return np.inf
         # Times since 1970 are coarse as floats. A gap of exactly --skew must not be decided by their rounding.
         rounding = 2 * np.spacing(largest) if self.rules.skew else 0

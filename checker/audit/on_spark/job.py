@@ -133,6 +133,10 @@ class _SparkEvents(NamedTuple):
     def rewrite(self, change: Callable[[pa.Table], pa.Table]) -> Events:
         return self._replace(blocks=self.blocks.map(lambda block: [block._replace(table=change(block.table))]))
 
+    def inspect(self, question: Callable[[pa.Table], pa.Table]) -> list[pa.Table]:
+        answers = self.blocks.map(lambda block: [block._replace(table=question(block.table))])
+        return [block.table for block in answers.collect()]
+
     def audit(self, joined: Mapping[str, str], options: AuditOptions, done: set[str]) -> RowBatches:
         return audit_executions(self.blocks, sum_executions(self.reports, joined), options, done, self.progress)
 

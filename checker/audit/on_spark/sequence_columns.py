@@ -36,6 +36,7 @@ from ..readers.message_fields import IDENTITY_MEANINGS
 from ..readers.read_stats import LogSurvey, ReadStats
 from ..readers.records import normalise_table
 from ..readers.sources import Log
+from ..readers.times import ZONE
 from ..sequences.query import RecordSummary
 from ..sequences.records import list_delivering_processes, select_records
 from ..sequences.rules import SequenceRules
@@ -56,7 +57,7 @@ UNCHANGED_KEY = (
 ISO_TIME = r"^(19[7-9]|2[01]\d)\d-\d\d-\d\d[T ]([01]\d|2[0-3]):[0-5]\d:[0-5]\d(\.\d{1,6})?(Z|[+-]\d\d:\d\d)?$"
 OWN = ("key", "sequence", "time")
 """The meanings whose values differ from row to row."""
-LABELS = ("consumer", "replica", "stream")
+LABELS = ("consumer", "replica", "clock", "stream")
 """The columns that say whose record it is, and in which partition (`stream`). Spark gets an integer for each name."""
 
 
@@ -132,6 +133,7 @@ def _select_columns(fields: Fields, layout: FieldLayout, shared: list[str]) -> D
             return None
         columns += [value.column.alias(meaning), value.column.isNotNull().alias(f"has_{meaning}")]
         tests.append(value.is_plain)
+    columns.append(_mark_zones(fields, layout).alias("is_zoned"))
     # Hash the fields that tell messages apart. JSON in them is not plain, since its keys would have to be sorted.
     columns += [*_hash_identities(fields, layout), _join_dispositions(fields, layout).alias("doubts")]
     compared = (name for meaning in IDENTITY_MEANINGS for name in layout.fields.get(meaning, ()))
@@ -165,6 +167,16 @@ def _convert_meaning(fields: Fields, meaning: str, layout: FieldLayout, shared: 
     if fields.is_text and names and (is_needed or any("." in name for name in names)):
         tests.append(column.isNotNull() | (not sources))  # else the line may be an envelope, or have another field
     return _Value(column, reduce(and_, tests))
+
+
+def _mark_zones(fields: Fields, layout: FieldLayout) -> Column:
+    """Return what `times.mark_zones` does."""
+    marks = []
+    for time in (fields.columns[name] for name in layout.fields.get("time", ()) if name in fields.columns):
+        [(_, kind)] = fields.frame.select(time).dtypes
+        is_zoned = ~time.contains(":") | time.rlike(ZONE) if kind == "string" else F.lit(kind != "timestamp_ntz")
+        marks.append(F.when(time.isNotNull(), is_zoned))
+    return F.coalesce(*marks, F.lit(None).cast("boolean"))
 
 
 def _hash_identities(fields: Fields, layout: FieldLayout) -> list[Column]:
@@ -254,7 +266,8 @@ def _normalise(combinations: pa.Table, shared: list[str], layout: FieldLayout) -
         for name in layout.fields.get(meaning, [])[:1]:
             columns.setdefault(name, pc.if_else(combinations[f"has_{meaning}"], 1, None))
     events = normalise_table(pa.table(columns), range(combinations.num_rows), 0, "", layout)
-    return events.set_column(events.column_names.index("file"), "file", combinations["file"])
+    has_zone = pc.if_else(pc.is_valid(events["has_zone"]), combinations["is_zoned"], None)
+    return set_columns(events, file=combinations["file"], has_zone=has_zone)
 
 
 def _varies(column: pa.Array | pa.ChunkedArray) -> bool:
@@ -291,7 +304,8 @@ def _survey(
 
     `totals` has the `count` and the `first` line of each combination.
     """
-    answers = {name: events[name] for name in ("kind", "word", "unusable")} | {"is_keyed": pc.is_valid(events["key"])}
+    answers = {name: events[name] for name in ("kind", "word", "unusable", "has_zone")}
+    answers["is_keyed"] = pc.is_valid(events["key"])
     columns = [events["file"], *answers.values(), totals["count"], totals["first"]]
     grouped = pa.table(columns, [*GROUP.names, "count", "first"]).group_by(GROUP.names)
     groups = grouped.aggregate([("count", "sum"), ("first", "min")])
@@ -343,4 +357,5 @@ def _summarise(compared: list[dict[str, Any]]) -> RecordSummary:
         has_consumers=count_distinct("consumer") > 1,
         shares_replicas=count_distinct("consumer", "replica") > count_distinct("replica"),
         has_numbers=True,
+        has_clocks=count_distinct("clock") > 1,
     )

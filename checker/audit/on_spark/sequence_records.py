@@ -72,6 +72,7 @@ def select_parsed_records(context: Context, events: DataFrame, rules: SequenceRu
         (F.count_distinct("consumer", "replica") > F.count_distinct("replica")).alias("shares_replicas"),
         (F.count_distinct(F.coalesce("stream", F.lit(""))) > 1).alias("has_streams"),
         (F.count_distinct("consumer") > 1).alias("has_consumers"),
+        (F.count_distinct("clock") > 1).alias("has_clocks"),
         (F.count_if(~F.col("stream").eqNullSafe(F.col("source"))) > 0).alias("has_prefixes"),
     )
     usable = rows.where("position IS NOT NULL").withColumn("number", F.col("number").cast("decimal(38, 0)"))

@@ -27,7 +27,7 @@ from ..readers.sources import Log
 from ..tables import EVENTS, IGNORED
 from .frames import collect_rows, create_frame, join_on
 
-GROUP = pa.schema([*map(EVENTS.field, ("file", "kind", "word", "unusable")), ("has_key", pa.bool_())])
+GROUP = pa.schema([*map(EVENTS.field, ("file", "kind", "word", "unusable", "has_zone")), ("has_key", pa.bool_())])
 """The columns that form a group. `word` is a verb that means no send or delivery, and `unusable` has a bit for each
 field whose value could not be used."""
 Group = dict[str, Any]

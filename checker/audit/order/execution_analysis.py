@@ -52,7 +52,7 @@ MAX_EXAMPLES = 20
 """The most violations among which the one with the shortest chain is chosen, in a check of handlers."""
 EARLIEST_TIME = -1e300
 """Where events are sorted by time, that of those before the first one with a time."""
-UNDECIDED_CODES = ("overlap", "concurrent", "within-skew", "clock-skew")
+UNDECIDED_CODES = ("overlap", "concurrent", "within-skew", "coarse-times", "clock-skew")
 """The problems that another reading of the spans may cause."""
 NO_KIND = "the line names a message, but has no kind"
 NO_TIME = "an event without a time; it stays behind the line before it"

@@ -92,11 +92,16 @@ def _report_undecided(analysis: Analysis, handlers: Handlers) -> None:
     is_untimed = np.isnan(handlers.start[pairs.event]) | np.isnan(handlers.start[pairs.other])
     untimed, timed = pairs.select(is_untimed), pairs.select(~is_untimed)
     report_pairs(analysis, handlers, "no-times", untimed, "{} and {} are handled by different replicas")
-    if np.isinf(handlers.skew):
+    if handlers.rules.mixes_zones:
+        report_pairs(analysis, handlers, "mixed-zones", timed, "{} and {} are handled by different replicas")
+    elif np.isinf(handlers.skew):
         text = f"{{}} and {{}} are handled by replicas whose clocks differ by {handlers.contradiction:.3g} s or more"
         report_pairs(analysis, handlers, "clock-skew", timed, text)
     else:
-        report_pairs(analysis, handlers, "within-skew", timed, "{} and {} are too close")
+        is_equal = handlers.start[timed.event] == handlers.start[timed.other]
+        is_equal &= handlers.end[timed.event] == handlers.end[timed.other]
+        report_pairs(analysis, handlers, "coarse-times", timed.select(is_equal), "{} and {} have the same time")
+        report_pairs(analysis, handlers, "within-skew", timed.select(~is_equal), "{} and {} are too close")
 
 
 def _report_repeated_successes(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:

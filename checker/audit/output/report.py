@@ -49,12 +49,10 @@ VERDICT_LABELS = {
 }
 VERDICT_STYLES = dict(synchronous="green", causal="green", incomplete="yellow")
 NOT_COMPARED_LABELS = {
-    "replicas": ("pair", "{} at different replicas"),
     "batches": ("pair", "{} within a batch"),
     "concurrent": ("pair", "{} that concurrent requests sent at once"),
     "unordered": ("pair", "{} of one key whose sends have no causal order"),
     "overlaps": ("handler", "the ends of {} that overlap"),
-    "processes": ("pair", "{} of one key at different processes (if they are replicas, give --field group=NAME)"),
     "failed": ("message", "{} whose every attempt failed"),
     "unmatched": ("consumer span", "{} without a producer"),
     "unhandled": ("receive span", "{} whose message is never handled"),
@@ -97,11 +95,6 @@ UNUSABLE_EFFECTS = {
 """What follows if a line's value for an optional field cannot be used."""
 SPANS_CAVEAT = "work outside the spans, as in a thread pool, is not seen"
 RESOURCES_CAVEAT = "assuming one replica of each service, since the spans lack `ResourceAttributes`"
-CLOCKS_CAVEAT = "an overtaken message shows only with message ids"
-SEMANTIC_CAVEAT = "the nodes' `depends_on` was ignored, and may permit this"
-SEPARATE_LOGS_CAVEAT = (
-    "{:,} logs were taken as separate runs and not compared with each other (--together NAME joins them)"
-)
 MAX_SHOWN = 20
 MAX_SHOWN_PROBLEMS = 5
 
@@ -178,27 +171,15 @@ def list_restrictions(result: AuditOutcome) -> list[str]:
     clauses = _list_log_restrictions(result)
     if result.exit_code != HOLDS:
         return clauses
-    if _has_only_clocks(result):
-        return [CLOCKS_CAVEAT, *clauses]
     return list_coverage_limits(result.evidence, result.totals, result.rules) + clauses
 
 
 def _list_log_restrictions(result: AuditOutcome) -> list[str]:
     """Return the restrictions that end the headline. Those on the compared pairs stand beside the count of pairs."""
     assumed = describe_missing_resources(result.logs)
-    assumed += result.assumptions if result.exit_code != INCOMPLETE else ()
     if result.exit_code != HOLDS:
-        is_overtaking = result.exit_code == VIOLATED and not result.deviation
-        return [SEMANTIC_CAVEAT, *assumed] if is_overtaking and result.has_semantic_order else assumed
-    clauses = [SPANS_CAVEAT] if has_spans(result) and not _has_only_clocks(result) else []
-    if result.separate_logs > 1:  # the files or folders of one table can have any names
-        clauses.append(SEPARATE_LOGS_CAVEAT.format(result.separate_logs))
-    return clauses + assumed + describe_unread_lines(result.logs)
-
-
-def _has_only_clocks(result: AuditOutcome) -> bool:
-    """Return whether some execution has no message ids, so that its messages were inferred from vector clocks."""
-    return any(document["messages_from"] == FROM_CLOCKS for document in result.documents)
+        return assumed
+    return ([SPANS_CAVEAT] if has_spans(result) else []) + assumed + describe_unread_lines(result.logs)
 
 
 def format_headline(result: AuditOutcome) -> str:
@@ -220,11 +201,6 @@ def _state_verdict(result: AuditOutcome) -> str:
     if result.exit_code == INCOMPLETE:
         return printable(f"incomplete: {result.doubts[0]}")
     deliveries = counted(result.deliveries, "delivery", "deliveries")
-    if _has_only_clocks(result):
-        caveat = CLOCKS_CAVEAT
-        if result.evidence.excuse:
-            caveat += f"; {format_pair_count(result.evidence)}"
-        return f"no violation in the {deliveries} that the clocks show; {caveat}"
     scope = f" within each `{shorten(result.rules.key)}`" if result.rules.key else ""
     coverage = format_coverage(result.evidence, result.totals, result.rules)
     if result.evidence.excuse:  # to name the property and the deliveries would suggest that they were tested
@@ -526,6 +502,8 @@ def format_remarks(document: ExecutionDocument, limit: int) -> Iterator[str]:
     if unordered := document["not_compared"].get("unordered"):
         noun, label = NOT_COMPARED_LABELS["unordered"]
         yield f"not compared: {label.format(counted(unordered, noun))}"
+    if pairs := document["not_compared"].get("replicas"):
+        yield f"{counted(pairs, 'pair')} at different replicas, which need no order while they run side by side"
     if document["not_told"]:
         parts = (f"{AMBIGUITY_LABELS.get(name, name)}: {count:,}" for name, count in document["not_told"].items())
         yield f"where the clocks leave messages unclear: {'; '.join(parts)}"
@@ -546,10 +524,11 @@ class AuditResult(JobResult):
         self, exit_code: int, details: AuditOutcome | None, followed: Iterable[str] = (), verbose: bool = False,
         templates: dict[str, Any] | None = None, grouping: list[str] | None = None,
         alternative: dict[str, Any] | None = None, restrictions: Iterable[str] = (),
+        readings: Iterable[dict[str, str]] = (),
     ) -> None:  # fmt: skip
         self._exit_code, self.details, self._followed = exit_code, details, list(followed)
         self._verbose, self._templates = verbose, templates
-        self._restrictions = list(restrictions)
+        self._restrictions, self._readings = list(restrictions), list(readings)
         self._groupings = {"grouping": grouping, "alternative": alternative}
 
     @property
@@ -594,6 +573,7 @@ class AuditResult(JobResult):
             answer = lines[-1] if lines else ""
             return FOLLOWED_AUDIT.document(
                 verdict=verdict, outcome=verdict, exit_code=self.exit_code, answer=answer, lines=lines,
-                templates=self._templates, restrictions=self._restrictions, **self._groupings,
+                templates=self._templates, restrictions=self._restrictions, readings=self._readings,
+                **self._groupings,
             )  # fmt: skip
         return build_json_report(self.details)

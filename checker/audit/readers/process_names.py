@@ -30,8 +30,8 @@ _KUBERNETES_LOG = re.compile(
 class ProcessNames:
     """Names the processes of a set of files. A user may state the `naming`: "path", "path N" or "word WORD...".
 
-    `stated` has the process for some patterns of files, which match the end of a path. Raises UsageError for a pattern
-    that matches no file, and for a file with two processes.
+    `stated` has the process for some patterns of files, which match the end of a path. Raises UsageError for a file
+    with two processes.
     """
 
     def __init__(self, files: Sequence[LogPath], naming: str | None, stated: Mapping[str, str] | None = None) -> None:
@@ -55,10 +55,6 @@ class ProcessNames:
     def is_stated(self, file: LogPath) -> bool:
         """Return whether the user has said, in any way, how the process of a file is named."""
         return file in self._stated or self._kind == "path" or self._has_stated_word(file)
-
-    def find_stated(self, file: LogPath) -> str | None:
-        """Return the process that --process gives to a file."""
-        return self._stated.get(file)
 
     def _has_stated_word(self, file: LogPath) -> bool:
         return self._kind == "word" and name_by_first_word(file) in self._arguments
@@ -102,20 +98,17 @@ def _strip_rotation(name: str) -> str:
 
 
 def _match_files(stated: Mapping[str, str], files: Sequence[LogPath]) -> dict[LogPath, str]:
-    """Return the process of each file that a pattern matches, or that lies in a folder which one matches."""
     processes: dict[LogPath, str] = {}
     for pattern, process in stated.items():
-        matching = [file for file in files if _matches(to_pure_path(file), pattern)]
-        if not matching:
-            names = list_some(sorted({file.name for file in files}), 5)
-            raise UsageError(f"--process: {pattern} matches none of the files, such as {names}")
-        for file in matching:
+        for file in (file for file in files if matches_file(file, pattern)):
             if processes.setdefault(file, process) != process:
                 raise UsageError(f"--process gives {file} to both {processes[file]} and {process}")
     return processes
 
 
-def _matches(path: PurePath, pattern: str) -> bool:
+def matches_file(file: LogPath, pattern: str) -> bool:
+    """Return whether a pattern of --process matches a file, or a folder in which it lies."""
+    path = to_pure_path(file)
     if not PurePath(pattern).parts:
         return False
     return any(one.match(pattern) for one in (path, path.with_name(_strip_rotation(path.name) or "_"), *path.parents))

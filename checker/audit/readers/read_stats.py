@@ -30,7 +30,7 @@ from .sequence_fields import guess_sequence_field
 from .shiviz import GROUP_FIELDS
 from .sources import Log, ReadOptions
 
-STATS_COLUMNS = ["file", "line", "kind", "word", "unusable", "process", "execution", "key", "text"]
+STATS_COLUMNS = ["file", "line", "kind", "word", "unusable", "process", "execution", "key", "has_zone", "text"]
 MAX_LISTED_LINES = 5
 MAX_WORDS = 20
 NULL = "null"
@@ -79,6 +79,8 @@ class ReadStats:
     sends: int = 0
     broken: int = 0
     keys: int = 0  # the number of events with a key
+    zoned_times: int = 0  # this and the next count the times that are numbers or have a zone, and the others
+    local_times: int = 0
     without_kind: LineTally = field(default_factory=LineTally)  # events whose line has no verb
     skipped: LineTally = field(default_factory=LineTally)
     unknown: dict[str, LineTally] = field(default_factory=dict)
@@ -97,6 +99,9 @@ class ReadStats:
         self.events += int((kinds >= OTHER).sum())
         self.sends += int((kinds == SEND).sum())
         self.keys += len(kinds) - rows["key"].null_count
+        zoned = pc.sum(rows["has_zone"], min_count=0).as_py()
+        self.zoned_times += zoned
+        self.local_times += len(kinds) - rows["has_zone"].null_count - zoned
         self.broken += int((kinds == BROKEN).sum())
         is_other = (kinds == OTHER) | (kinds == UNCLEAR)
         # The kinds from OTHER on are events; those below are broken or skipped lines.
@@ -199,6 +204,12 @@ class ReadStats:
             "other_words": {word: vars(lines) for word, lines in self.other.items()},
             "unusable_fields": {name: vars(lines) for name, lines in self.unusable.items()},
         }
+
+
+def mixes_zones(all_stats: Sequence[ReadStats]) -> bool:
+    """Return whether some times have no zone, while others are absolute. They may then differ by hours."""
+    has_absolute_times = any(stats.zoned_times or stats.log.format == SPANS for stats in all_stats)
+    return has_absolute_times and any(stats.local_times for stats in all_stats)
 
 
 def suggest_sequence(all_stats: Sequence[ReadStats]) -> str | None:
@@ -323,8 +334,6 @@ class LogSurvey:
     stats: list[ReadStats] = field(default_factory=list)
     joined: dict[str, str] = field(default_factory=dict)
     """Maps the execution name of each one-process file to the name that it shares with the other files."""
-    assumption: str | None = None
-    """How paths have named the processes, if the first guess did not fit."""
 
     def count(self, batches: Iterable[pa.RecordBatch]) -> frozenset[int]:
         """Count all `EVENTS` rows, and return the indices of the logs that were only partly understood.

@@ -43,6 +43,7 @@ from .fields import STANDARD_LAYOUT, FieldLayout, Record, is_partition
 from .message_fields import IDENTITY_MEANINGS
 from .nested_clocks import spell_clocks
 from .sequence_fields import add_key_twin, has_record_mark, is_consumer_group, is_counter, is_log_position, is_offset
+from .times import mark_zones
 from .vocabulary import MAX_SCANNED_LENGTH, MAX_WORD_LENGTH, Vocabulary, says_failure
 
 BATCH_SIZE = 50_000
@@ -256,6 +257,7 @@ def normalise_table(
         "name": fields.read("name"),
         "word": pc.utf8_slice_codeunits(other_word, 0, MAX_WORD_LENGTH),
         "unusable": pa.array(unusable, pa.int8()),
+        "has_zone": _mark_zones(fields, time, is_message) if time.null_count < rows else None,
         "key": key,
         "instance": _read_instances(fields),
         "end": _read_ends(fields, time),
@@ -270,6 +272,10 @@ def normalise_table(
     # Empty columns are left out, so that they share their memory.
     filled = {name: one for name, one in columns.items() if one is not None and one.null_count < rows}
     return tables.events_from_columns(filled, rows)
+
+
+def _mark_zones(fields: _Columns, time: pa.ChunkedArray, is_message: Array) -> pa.ChunkedArray:
+    return _keep_where(is_message & is_valid(time), fields.read("time", mark_zones))
 
 
 def _add_folder_fields(table: pa.Table, lines: Any, layout: FieldLayout) -> pa.Table:

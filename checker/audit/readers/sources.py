@@ -81,8 +81,6 @@ class Log:
     """Whether the user has named it, and not in the alphabetical order of a shell's pattern."""
     path_names: tuple[str, ...] = ()
     """If its process is a guess from its path: the names that might do so (see `process_names`)."""
-    is_process_guessed: bool = False
-    """Whether its own path or that of its table names its process, and the user has not said so."""
 
     @property
     def place(self) -> LogPath:
@@ -161,14 +159,11 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
             has_no_host = form.parser and not ("process" in form.layout.fields or form.layout.process)
             has_several = len(files) > len(tables.get(table or "", [path]))
             path_names: tuple[str, ...] = ()
-            is_stated, is_guessed = processes.is_stated(path), False
+            is_stated = processes.is_stated(path)
             if has_no_host or ((has_several or is_stated or reading.naming) and form.layout.missing == ["process"]):
                 process = detection.escape_name(processes.name(path, table))
-                path_names, is_guessed = () if table else processes.list_candidates(path), not is_stated
+                path_names = () if table else processes.list_candidates(path)
                 form = replace(form, layout=replace(form.layout, process=process))
-            elif processes.find_stated(path) and not form.layout.missing:
-                advice = "--process is for files without one, so leave it out or give --field process="
-                raise UsageError(f"{reading.name(path)} has a field for the process; {advice}")
             is_hidden = file.is_inside and path.name.startswith((".", "_"))
             if is_hidden and form.format != SPANS and len(form.layout.missing) > 1:
                 raise EnvironmentProblem(f"{path}: a hidden file without the fields of events")
@@ -177,7 +172,7 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
             )
             log = Log(source, len(logs), form, default, inside=file.is_inside, original=reading.originals.get(source))
             log = replace(log, table=table, shares_layout=bool(shared.get(path)))
-            logs.append(replace(log, path_names=path_names, is_process_guessed=is_guessed))
+            logs.append(replace(log, path_names=path_names))
     if not logs:
         raise no_logs_error(reading)
     _require_fields(logs, reading)

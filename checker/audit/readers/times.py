@@ -14,9 +14,13 @@ import pyarrow.compute as pc
 
 MAX_LENGTH = 64
 SECONDS_PER_UNIT = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
+EPOCH_UNITS, MIN_EPOCH_SECONDS = (1e9, 1e6, 1e3), 1e8
+"""A time since 1970 counts in the first of these parts of a second in which it is later than 1973."""
 _TIME_OF_DAY = re.compile(
     r"T?(\d{1,2}):(\d\d)(?::(\d\d(?:[.,]\d+)?))?\s?(?:([AP])\.?M\.?)?\s?(?:Z|UTC|GMT)?(?:([+-])(\d\d):?(\d\d)?)?", re.I
 )
+ZONE = r"(?i):\d\d(?:[.,]\d+)?\s?(?:[AP]\.?M\.?)?\s?(?:Z|UTC|GMT|[+-]\d\d)"
+"""Matches the end of a time of day with its zone."""
 _GROUPED_NUMBER = re.compile(r"[+-]?\d{1,3}([.,])\d{3}(?>[.,]\d++)++")
 DATE_ORDERS = ("%d %m", "%m %d")
 _DATE_FORMATS = ("%Y %m %d", "%d %b %Y", "%d %B %Y", "%b %d %Y", "%B %d %Y", "%a %d %b %Y", "%a %b %d %Y", "%d %b %y")
@@ -36,6 +40,17 @@ def parse_times(column: pa.ChunkedArray, date_order: str | None = None) -> pa.Ch
     return pc.if_else(pc.less(pc.abs(numbers), 1e200), numbers, None)
 
 
+def mark_zones(column: pa.ChunkedArray) -> pa.ChunkedArray:
+    """Return whether each time is a number or has a zone, and so means the same on every machine."""
+    if not pa.types.is_string(column.type):
+        is_local = pa.types.is_timestamp(column.type) and column.type.tz is None
+        return pc.if_else(pc.is_valid(column), not is_local, None)
+    is_utc = pc.ends_with(column, "Z")
+    if pc.all(is_utc).as_py():  # much quicker than the expression
+        return is_utc
+    return pc.or_(pc.invert(pc.match_substring(column, ":")), pc.match_substring_regex(column, ZONE))
+
+
 def is_time_of_day(text: str) -> bool:
     """Return whether a time has no date, so that it begins again at midnight."""
     return bool(_TIME_OF_DAY.fullmatch(text.strip()[:MAX_LENGTH]))
@@ -43,7 +58,7 @@ def is_time_of_day(text: str) -> bool:
 
 def units_per_second(time: float) -> float:
     """Return 1, or for a time since 1970 in milliseconds, microseconds or nanoseconds, how many make a second."""
-    return next((unit for unit in (1e9, 1e6, 1e3) if time > 1e8 * unit), 1.0)
+    return next((unit for unit in EPOCH_UNITS if time > MIN_EPOCH_SECONDS * unit), 1.0)
 
 
 def _parse_strings(column: pa.ChunkedArray, date_order: str | None) -> pa.ChunkedArray:

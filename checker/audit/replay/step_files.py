@@ -81,20 +81,36 @@ def open_steps(log: Path, event: int = 1) -> StepFile | None:
             if "step" not in record:
                 epoch = _read_header(path, line, record)
                 continue
-            delivered = record.get("delivers")
-            events += (record["step"] == "send") + (len(delivered) if isinstance(delivered, list) else 0)
+            events += _count_events(record)
             if epoch is None or events >= event:
                 break
     return epoch
 
 
-def has_dependencies(log: Path) -> bool:
-    """Return whether the steps beside a log are of a model with semantic order. Its first send shows that."""
-    with suppress(OSError, ValueError, DamagedSteps):  # only a replay needs the steps, and reports their damage
-        if steps := open_steps(log):
-            with closing(steps.read_steps()) as records:
-                return next(("depends_on" in record for _, record in records if record["step"] == "send"), False)
-    return False
+def read_dependencies(log: Path) -> dict[int, int]:
+    """Return, for the line of each send of a semantic model, the line of the event on which it depends.
+
+    That is the line before its epoch if it depends on none. The sends are missing from where the steps end or are
+    damaged, and all are for a model without semantic order.
+    """
+    dependencies: dict[int, int] = {}
+    events = before_epoch = 0
+    with suppress(DamagedSteps), closing(_read_objects(locate_steps(log))) as records:
+        for _, record in records:
+            if "step" not in record:
+                before_epoch = events
+            elif record["step"] == "send":
+                if type(record.get("depends_on")) is not int:
+                    break
+                dependencies[events + 1] = before_epoch + record["depends_on"]
+            events += _count_events(record)
+    return dependencies
+
+
+def _count_events(record: StepRecord) -> int:
+    """Return for how many lines of the log a step accounts."""
+    delivered = record.get("delivers")
+    return int(record.get("step") == "send") + (len(delivered) if isinstance(delivered, list) else 0)
 
 
 def _read_header(path: Path, line: int, record: StepRecord) -> StepFile:

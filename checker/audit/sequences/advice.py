@@ -1,9 +1,8 @@
 """Find another grouping or order of the records under which an audit with --sequence would answer otherwise.
 
-The audit groups records by the names of their fields. So two healthy streams are "violated" if their field has an
-unknown name, and one counter that runs backwards "holds" if a field happens to be called `source`. The log cannot say
-which grouping is meant. The verdict therefore stays, and the report adds the command for the other grouping. Each
-command has been tried on a `Sample`.
+The audit groups records by the names of their fields. So two healthy streams would be "violated" if their field has an
+unknown name. A `Sample` shows which other options are worth a try. If they are a plausible reading, they are tried on
+the whole log, and a violation that they undo makes the audit incomplete. Otherwise the report only adds their command.
 """
 
 from __future__ import annotations
@@ -11,6 +10,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from itertools import pairwise
 from typing import Any, Literal, NamedTuple
 
@@ -20,14 +20,23 @@ from precede.checker.core.trace.values import printable
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict
-from ..readers.detection import ReadOptions
+from ..readers.detection import CONSOLE, ReadOptions
 from ..readers.encodings import Line
-from ..readers.fields import normalise_inner_name, to_string
-from ..readers.sequence_fields import is_consumer_group, is_offset
+from ..readers.fields import to_string
+from ..readers.sequence_fields import is_offset
 from ..readers.text_templates import is_redelivery_mark
 from ..readers.times import parse_times
+from ..readings import Choice, require_agreement
 from ..tables import shorten
-from .grouping import KEY_MEANINGS, STREAM_MEANINGS, describe_grouping
+from .grouping import (
+    CONSUMER_MEANINGS,
+    KEY_MEANINGS,
+    STREAM_MEANINGS,
+    ask_for_grouping,
+    describe_grouping,
+    list_falls,
+    list_guessed_fields,
+)
 from .outcome import SequenceOutcome
 from .positions import rank_positions
 from .rules import GAP, REGRESSION, REPEAT, UNDECIDED, SequenceCounts, SequenceFinding, SequenceRules
@@ -38,6 +47,10 @@ MAX_TRIED_FIELDS = 3
 """Of each sort. A trial takes some hundredths of a second, and the likeliest fields come first."""
 MIN_EPOCH_TIME = 1e9
 """A field without the name of a time is taken for one only if its values are dates since 2001, in any unit."""
+ORDER_QUESTION = "the answer depends on whether the newest record comes first; choose a command below"
+TOPICS_QUESTION = (
+    "the offsets lie as far apart as those of several topics, and the log names no topic; audit each topic alone"
+)
 NO_KEY_MEANINGS = ("sequence", "leading", "subposition", "epoch", "time", "kind", "status", "possible_status")
 """Grouping by a status, say, would hide each retry, but no counter runs for each status."""
 
@@ -48,6 +61,11 @@ class Variant(NamedTuple):
     key: str | None = None
     fields: tuple[str, ...] = ()
     order: Literal["time", "lines"] | None = None
+
+    def list_changes(self) -> dict[str, Any]:
+        """Return the keywords for `readings.Restate`."""
+        changes = {"key": self.key, "field": self.fields, "order": self.order}
+        return {name: value for name, value in changes.items() if value}
 
 
 class Setup(NamedTuple):
@@ -72,19 +90,89 @@ class Alternative(NamedTuple):
     text: str
 
 
-def find_alternative(
-    outcome: SequenceOutcome, configure: Configure, first_lines: Sequence[Line] = ()
-) -> Alternative | None:
-    """Return the likeliest alternative with another answer. Give `first_lines` if the log cannot be read again."""
-    logs = outcome.sources
-    if not (outcome.counts.records and all(map(can_regroup, logs))):
-        return None
-    if not (outcome.counts.findings.total() or _list_guessed_fields(outcome)):
-        return None
+class _Trial(NamedTuple):
+    """A variant, with its outcome on the sample and its command."""
+
+    variant: Variant
+    outcome: SequenceOutcome
+    command: str
+
+
+_Found = tuple[_Trial, Alternative | None]
+"""A trial, and the advice to print if it is no rival reading; None if the sample shows nothing."""
+
+
+def compare_alternatives(
+    outcome: SequenceOutcome,
+    configure: Configure,
+    audit_whole: Callable[[Setup], SequenceOutcome] | None,
+    first_lines: Sequence[Line] = (),
+) -> tuple[SequenceOutcome, Alternative | None]:
+    """Return the outcome, with a choice if another reading undoes its violation; or else the likeliest advice.
+
+    If the log cannot be read again, give its `first_lines` in place of `audit_whole`.
+    """
+    logs, alternative = outcome.sources, None
+    if outcome.is_contested or not (_count_faults(outcome) and all(map(can_regroup, logs))):
+        return outcome, None
     with suppress(PrecedeError, OSError):  # the audit itself is finished, and stands without advice
         sample = Sample.of_lines(logs[0], first_lines) if first_lines else read_sample(logs)
-        return next(_Search(outcome, configure, sample).list_alternatives(), None)
-    return None
+        for trial, advice in _Search(outcome, configure, sample).list_alternatives():
+            if not (_rises(trial.outcome) and (choice := _ask(outcome, trial))):
+                alternative = advice
+                break
+            verdict = trial.outcome.verdict if sample.is_whole else None
+            if audit_whole and not verdict:
+                verdict = audit_whole(configure(trial.variant)).verdict
+            if (verdict or advice) and require_agreement([outcome.verdict, verdict], choice):
+                return replace(outcome, choice=choice, is_contested=True), None
+    if _may_mix_topics(outcome):
+        choice = Choice(TOPICS_QUESTION, {"all records are of one topic": {"field": ["channel="]}})
+        return replace(outcome, choice=require_agreement([outcome.verdict, None], choice), is_contested=True), None
+    return outcome, alternative
+
+
+def _falls_far(counts: SequenceCounts) -> bool:
+    """Return whether a position falls by more than there are records, as from one counter to another."""
+    return any(high - low > counts.records for high, low in list_falls(counts))
+
+
+def _may_hide_streams(outcome: SequenceOutcome) -> bool:
+    """Return whether the faults look like several counters. A few swapped neighbours do not, least of all offsets."""
+    counts, rules = outcome.counts, outcome.rules
+    is_frequent = 4 * _count_faults(outcome) >= counts.records and not is_offset(rules.field)
+    has_signs = counts.copies or counts.ties or counts.findings[GAP] > 0
+    if not rules.key or is_offset(rules.field):  # else the user has said what counts, unless it starts again
+        has_signs = has_signs or is_frequent or _falls_far(counts)
+    is_stated = not {*STREAM_MEANINGS, *CONSUMER_MEANINGS}.isdisjoint(outcome.named_meanings)
+    return bool(has_signs) and not (is_stated or rules.replicas)
+
+
+def _may_mix_topics(outcome: SequenceOutcome) -> bool:
+    """Return whether a violation may come from the several topics that a console consumer prints as one."""
+    is_from_console = any(log.format == CONSOLE for log in outcome.sources)
+    lacks_topic = "channel" not in {*outcome.grouping.values(), *outcome.named_meanings}
+    is_violated = outcome.verdict == Verdict.VIOLATED and is_offset(outcome.rules.field)
+    return is_from_console and lacks_topic and is_violated and _falls_far(outcome.counts)
+
+
+def _ask(outcome: SequenceOutcome, trial: _Trial) -> Choice | None:
+    """Return the choice between a violation and a trial in which the positions rise; None if that is no reading."""
+    changes = trial.variant.list_changes()
+    if outcome.verdict != Verdict.VIOLATED:
+        return None
+    if trial.variant.order:
+        by_lines = {"the lines are in order": {"order": "lines"}}
+        return Choice(ORDER_QUESTION, {"the newest record comes first": changes, **by_lines})
+    if not _may_hide_streams(outcome):
+        return None
+    own, other = outcome.grouping, trial.outcome.grouping
+    stated = {"channel": ""} | {meaning: name for name, meaning in own.items() if meaning == "channel"}
+    options = {
+        f"`{shorten(outcome.rules.field)}` counts {describe_grouping(list(other))}": changes,
+        f"it counts {describe_grouping(list(own))}": {"field": list(map("=".join, stated.items()))},
+    }
+    return Choice(ask_for_grouping(sorted(own.keys() ^ other.keys())), options)
 
 
 def describe_groupings(outcome: SequenceOutcome, alternative: Alternative | None) -> dict[str, Any]:
@@ -102,20 +190,6 @@ def only_falls(counts: SequenceCounts) -> bool:
     for example, rank in zip(regressions, ranks, strict=True):
         groups[example.consumer, example.stream, example.key].append(rank)
     return all(first > second for group in groups.values() for first, second in pairwise(group))
-
-
-def _list_guessed_fields(outcome: SequenceOutcome) -> dict[str, str]:
-    """Return the grouping fields that only their names suggest, with their meanings.
-
-    An offset counts within its topic and partition by definition, and a consumer group is no part of the data.
-    """
-    guessed = {}
-    for name, meaning in outcome.grouping.items():
-        is_stream = meaning == "partition" or "topic" in normalise_inner_name(name)
-        is_certain = (is_stream and is_offset(outcome.rules.field)) or is_consumer_group(name)
-        if not (is_certain or meaning in KEY_MEANINGS or meaning in outcome.named_meanings):
-            guessed[name] = meaning
-    return guessed
 
 
 def _count_faults(outcome: SequenceOutcome) -> int:
@@ -137,86 +211,75 @@ class _Search:
             reading, rules, _ = configure(Variant())
             self.base = sample.audit(reading, rules, detects_fields=False)
 
-    def list_alternatives(self) -> Iterator[Alternative]:
+    def list_alternatives(self) -> Iterator[_Found]:
         """Yield the alternatives, the likeliest first.
 
-        A log that holds is tried without each guessed field, which may reveal a fault. One whose positions only fall is
-        sorted by time. Otherwise leaving out a guessed field may fill all gaps, one more field in the key may remove
-        most faults, or several files may have a fault as one log.
+        A log whose positions only fall is sorted by time. Otherwise leaving out a guessed field may fill all gaps, one
+        more field in the key may remove most faults, or several files may have a fault as one log.
         """
-        if self.outcome.verdict == Verdict.HOLDS:
-            yield from self._reveal_faults()
-        elif only_falls(self.base.counts):
+        if only_falls(self.base.counts):
             yield from self._sort_by_times()
         elif _count_faults(self.base):
             yield from self._fill_gaps()
             yield from self._add_keys()
             yield from self._join_files()
+        elif self.outcome.verdict == Verdict.VIOLATED and _may_hide_streams(self.outcome):
+            yield from self._add_later_keys()
 
-    def _try(self, variants: Sequence[Variant]) -> Iterator[tuple[SequenceOutcome, str]]:
-        """Yield the outcome and the command of each variant that can be given, and that compares all records."""
+    def _try(self, variants: Sequence[Variant]) -> Iterator[_Trial]:
+        """Yield the trial of each variant that can be given, and that compares all records."""
         for variant in variants:
             try:
                 reading, rules, command = self.configure(variant)
-                trial = self.sample.audit(reading, rules)
+                outcome = self.sample.audit(reading, rules)
             except PrecedeError:
                 continue
-            if trial.counts.records >= self.base.counts.records:
-                yield trial, command
+            if outcome.counts.records >= self.base.counts.records:
+                yield _Trial(variant, outcome, command)
 
-    def _describe(
-        self, trial: SequenceOutcome, command: str, result: str, condition: str = "that grouping is right"
-    ) -> Alternative:
-        sampled = None if self.sample.is_whole else trial.counts.records
+    def _describe(self, trial: _Trial, result: str, condition: str = "that grouping is right") -> _Found:
+        outcome = trial.outcome
+        sampled = None if self.sample.is_whole else outcome.counts.records
         scope = f"in the first {counted(sampled, 'record')}, " if sampled else ""
-        text = printable(f"{scope}{result}; if {condition}: {command}")
-        return Alternative(list(trial.grouping), trial.verdict, sampled, command, text)
+        text = printable(f"{scope}{result}; if {condition}: {trial.command}")
+        return trial, Alternative(list(outcome.grouping), outcome.verdict, sampled, trial.command, text)
 
-    # Fewer grouping fields
+    # One grouping field less
 
-    def _leave_out_fields(self) -> Iterator[tuple[SequenceOutcome, str]]:
-        """Yield the outcome and the command without each guessed field."""
-        guessed = _list_guessed_fields(self.outcome)
+    def _fill_gaps(self) -> Iterator[_Found]:
+        """Joining groups can remove gaps, but no other fault."""
+        if _count_faults(self.base) > self.base.counts.findings[GAP]:
+            return
+        guessed = list_guessed_fields(self.outcome.grouping, self.outcome.named_meanings, self.outcome.rules)
         for name in [name for name in guessed if len(self._count_values(name)) > 1][:MAX_TRIED_FIELDS]:
             fields = (f"{guessed[name]}=",)
             variants = [Variant(fields=fields)]
             if self.outcome.rules.has_statements:  # the field would otherwise still tell the lines apart
                 variants.append(Variant(fields=(*fields, "text=")))
-            yield from self._try(variants)
-
-    def _reveal_faults(self) -> Iterator[Alternative]:
-        rising = []
-        for trial, command in self._leave_out_fields():
-            if trial.verdict == Verdict.VIOLATED:
-                yield self._describe(trial, command, _describe_fault(trial))
-            elif trial.verdict == Verdict.HOLDS:
-                # A rise in the sample says nothing about the rest, so the text must not report it.
-                grouping = list(trial.grouping)
-                text = f"records were not compared {describe_grouping(grouping)}; if they share one counter: {command}"
-                rising.append(Alternative(grouping, trial.verdict, trial.counts.records, command, printable(text)))
-        if not self.sample.is_whole:  # that is a sign of one counter, whose later faults the audit would have missed
-            yield from rising
-
-    def _fill_gaps(self) -> Iterator[Alternative]:
-        """Joining groups can remove gaps, but no other fault."""
-        if _count_faults(self.base) == self.base.counts.findings[GAP]:
-            for trial, command in self._leave_out_fields():
-                if _rises(trial):
-                    yield self._describe(trial, command, trial.describe_rise())
+            for trial in self._try(variants):
+                if _rises(trial.outcome):
+                    yield self._describe(trial, trial.outcome.describe_rise())
 
     # One more grouping field
 
-    def _add_keys(self) -> Iterator[Alternative]:
+    def _add_keys(self) -> Iterator[_Found]:
         improvements = []
         for name in self._list_possible_keys()[:MAX_TRIED_FIELDS]:
-            for trial, command in self._try(self._list_key_variants(name)):
-                if _rises(trial):
-                    yield self._describe(trial, command, trial.describe_rise())
-                elif self._settles_doubt(trial):
-                    yield self._describe(trial, command, _describe_fault(trial))
-                elif trial.verdict == Verdict.VIOLATED and 2 * _count_faults(trial) < _count_faults(self.base):
-                    improvements.append(self._describe(trial, command, _describe_fault(trial)))
+            for trial in self._try(self._list_key_variants(name)):
+                other = trial.outcome
+                if _rises(other):
+                    yield self._describe(trial, other.describe_rise())
+                elif self._settles_doubt(other):
+                    yield self._describe(trial, _describe_fault(other))
+                elif other.verdict == Verdict.VIOLATED and 2 * _count_faults(other) < _count_faults(self.base):
+                    improvements.append(self._describe(trial, _describe_fault(other)))
         yield from improvements
+
+    def _add_later_keys(self) -> Iterator[_Found]:
+        """If the sample rises, a second stream can only begin after it, in a field that has one value so far."""
+        constant = [name for name in self._list_free_fields() if len(self._count_values(name)) == 1]
+        for name in sorted(constant, key=lambda name: name != self.outcome.key_field)[:MAX_TRIED_FIELDS]:
+            yield from ((trial, None) for trial in self._try(self._list_key_variants(name)) if _rises(trial.outcome))
 
     def _settles_doubt(self, trial: SequenceOutcome) -> bool:
         """Return whether a trial explains all the repeats that left the audit incomplete, and has a fault instead."""
@@ -279,7 +342,7 @@ class _Search:
 
     # Another order
 
-    def _join_files(self) -> Iterator[Alternative]:
+    def _join_files(self) -> Iterator[_Found]:
         """The members of a consumer group share the work, so a repeat from one's log to another's is a fault."""
         outcome, examples = self.outcome, self.base.counts.examples
         crosses_files = any(one.kind == UNDECIDED and one.file != one.other_file for one in examples)
@@ -291,12 +354,12 @@ class _Search:
         variants = [Variant(order="lines")]
         if self.sample.heads[0].log.form.layout.words.selects_lines and outcome.rules.has_statements:
             variants.append(Variant(fields=("text=",), order="lines"))
-        for trial, command in self._try(variants):
-            if trial.verdict == Verdict.VIOLATED:
-                result = f"with the files as one log, {trial.format_finding(trial.first_violation)}"
-                yield self._describe(trial, command, result, "they share the work, and the oldest comes first")
+        for trial in self._try(variants):
+            if (joined := trial.outcome).verdict == Verdict.VIOLATED:
+                result = f"with the files as one log, {joined.format_finding(joined.first_violation)}"
+                yield self._describe(trial, result, "they share the work, and the oldest comes first")
 
-    def _sort_by_times(self) -> Iterator[Alternative]:
+    def _sort_by_times(self) -> Iterator[_Found]:
         """A log whose positions only fall probably has its newest record first. Any time in it can undo that."""
         if self.outcome.rules.order:
             return
@@ -304,10 +367,10 @@ class _Search:
         variants = [Variant(order="time")] if known else []
         for name in list(filter(self._holds_times, self._list_free_fields()))[:MAX_TRIED_FIELDS]:
             variants.append(Variant(fields=(f"time={name}",), order="time"))
-        for trial, command in self._try(variants):
-            if _rises(trial):
-                result = f"{trial.describe_rise()} in the order of `{shorten(trial.time_field or 'time')}`"
-                yield self._describe(trial, command, result, "the newest record comes first")
+        for trial in self._try(variants):
+            if _rises(by_time := trial.outcome):
+                result = f"{by_time.describe_rise()} in the order of `{shorten(by_time.time_field or 'time')}`"
+                yield self._describe(trial, result, "the newest record comes first")
 
     def _holds_times(self, name: str) -> bool:
         values = [value for value in self._count_values(name) if value.isprintable()]

@@ -38,6 +38,8 @@ def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
         table, rank = table.take(by_position), rank[by_position]
     names = ("consumer", "replica", "stream", "key", "file", *(["stage", "step"] if rules.has_statements else []))
     columns = {name: dictionary_encode(table[name])[1] for name in names}
+    if rules.compares_clocks:
+        columns["clock"] = dictionary_encode(table["clock"])[1]
     has_prefixes = not table["source"].equals(table["stream"])
     columns["source"] = dictionary_encode(table["source"])[1] if has_prefixes else columns["stream"]
     columns |= {"position": rank, "time": table["time"].to_numpy(), "line": table["line"].to_numpy()}
@@ -77,6 +79,7 @@ def _summarise(rows: ArrayRows) -> RecordSummary:
         has_consumers=_varies(rows["consumer"]),
         shares_replicas=both > replicas,
         has_numbers=rows.numbers is not None,
+        has_clocks="clock" in rows.columns and _varies(rows["clock"]),
     )
 
 

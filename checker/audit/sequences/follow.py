@@ -15,7 +15,7 @@ import pyarrow as pa
 
 from precede.checker.support.errors import UsageError
 from precede.checker.support.verdicts import Verdict, verdict_exit_code
-from ..follow.stream import add_parser_shape, decode_lines, format_unread_options, parse_lines
+from ..follow.stream import add_parser_shape, decode_lines, list_unread_readings, parse_lines
 from ..readers import detection
 from ..readers.detection import NDJSON, PRINTED_OBJECT, SAMPLE_LINES, LogFormat, ReadOptions
 from ..readers.encodings import Line
@@ -23,19 +23,20 @@ from ..readers.fields import FieldLayout, unknown_field_error
 from ..readers.json_documents import DOCUMENT_START
 from ..readers.late_fields import LateFields
 from ..readers.nested_lists import list_known_fields
-from ..readers.read_stats import ReadStats
+from ..readers.read_stats import LogSurvey, ReadStats
 from ..readers.records import build_events_table
 from ..readers.sources import Log
-from ..readings import Restate
-from .advice import Configure, Variant, describe_groupings, find_alternative
+from ..readings import Restate, format_readings
+from .advice import Configure, Variant, compare_alternatives, describe_groupings
 from .field_summary import describe_fields
-from .grouping import list_grouping_fields
+from .grouping import list_grouping_fields, list_wider_rules
 from .line_contrast import describe_templates, format_templates
 from .mixed_logs import list_stream_fields
 from .monitor import SequenceMonitor
 from .outcome import SequenceOutcome
 from .records import list_delivering_processes, note_guesses, select_records
-from .rules import REPEAT, SequenceFinding, SequenceRules
+from .rivals import compare_rivals
+from .rules import REPEAT, SequenceCounts, SequenceFinding, SequenceRules
 from .runner import find_likely_key
 from .samples import MAX_ENTRIES
 
@@ -71,6 +72,8 @@ def follow_sequences(
                     outcome.counts, parser.has_restarted = monitors.main.counts, False
                 form = parser.stats.log.form
                 outcome.rules = note_guesses(rules, [form], reading)
+                grouping = list_grouping_fields([form.layout], has_key=bool(rules.key))
+                monitors.widen(list_wider_rules(grouping, reading.fields.keys(), outcome.rules))
                 monitors.observe(events, outcome.rules, has_details=bool(form.layout.fields.get("details")))
         parser.require_fields()
     except KeyboardInterrupt:
@@ -87,16 +90,20 @@ def follow_sequences(
     outcome.sources, outcome.named_meanings = [log], reading.fields.keys()
     outcome.grouping = list_grouping_fields([log.form.layout], has_key=bool(rules.key))
     outcome.key_field = find_likely_key([log], rules)
+    outcome.survey = LogSurvey([log], reading, [parser.stats])
+    outcome = compare_rivals(outcome, monitors.get_wider_counts)
+    outcome, alternative = compare_alternatives(outcome, configure, None, parser.first_lines)
     templates = describe_templates(outcome, configure(Variant()).command)
-    alternative = find_alternative(outcome, configure, parser.first_lines)
-    for line in format_unread_options(parser.stats, reading, restate) if outcome.verdict == Verdict.INCOMPLETE else ():
+    readings = outcome.choice.list_readings(restate) if outcome.choice else []
+    readings += list_unread_readings(parser.stats, reading, restate) if outcome.verdict == Verdict.INCOMPLETE else ()
+    for line in format_readings(readings):
         emit(line)
     for line in format_templates(templates) if templates else ():
         emit(line)
     if alternative:
         emit(alternative.text)
     emit(outcome.format_headline())
-    fields = {"templates": templates, "restrictions": outcome.list_restrictions()}
+    fields = {"templates": templates, "restrictions": outcome.list_restrictions(), "readings": readings}
     return verdict_exit_code(outcome.verdict), fields | describe_groupings(outcome, alternative)
 
 
@@ -191,7 +198,7 @@ class _LineParser:
 
 
 class _Interpretations:
-    """The monitor that reports, and two silent ones that show whether the verdict depends on a guess about fields.
+    """The monitor that reports, and silent ones that show whether the verdict depends on a guess about fields.
 
     Each silent one is forked when it is first needed, before the others have seen the records that need it.
     """
@@ -200,7 +207,19 @@ class _Interpretations:
         self.main = main
         self.unfiltered: SequenceMonitor | None = None  # also gets what only seems to be a failure, send or receipt
         self.detailed: SequenceMonitor | None = None  # also tells messages apart by their details
+        self.wider: dict[frozenset[str], SequenceMonitor] = {}  # by the fields that they drop from the groups
         self.delivering: set[str] = set()  # the processes that log deliveries, so that their mere receipts do not count
+
+    def widen(self, all_rules: Iterable[SequenceRules]) -> None:
+        """Also check under the rules of `list_wider_rules` from now on."""
+        for rules in all_rules:
+            if rules.dropped not in self.wider:
+                self.wider[rules.dropped] = self.main.fork()
+            self.wider[rules.dropped].set_rules(rules)
+
+    def get_wider_counts(self, rules: SequenceRules) -> SequenceCounts:
+        """Return the counts under one of these rules."""
+        return self.wider.get(rules.dropped, self.main).counts
 
     def observe(self, events: pa.Table, rules: SequenceRules, has_details: bool) -> None:
         """Check the next `EVENTS` rows."""
@@ -216,6 +235,8 @@ class _Interpretations:
             self.detailed = self.detailed or self.main.fork()
             self.detailed.set_rules(rules.with_details())
             self._feed(self.detailed, events, rules.with_details())
+        for monitor in self.wider.values():
+            self._feed(monitor, events, monitor.rules)
         for record in records.to_pylist():
             self.main.observe(record)
 

@@ -32,7 +32,8 @@ def describe_templates(outcome: SequenceOutcome, command: str) -> dict[str, Any]
     `command` is that of the audit, which each choice extends.
     """
     texts = outcome.fields.texts
-    if not (texts and outcome.rules.has_statements and outcome.verdict == Verdict.INCOMPLETE):
+    is_open = outcome.verdict == Verdict.INCOMPLETE and not outcome.is_contested
+    if not (texts and outcome.rules.has_statements and is_open):
         return None
     file = min(texts, key=lambda file: all(one.file != file for one in outcome.counts.examples))
     form, by_template = texts[file], defaultdict(list)

@@ -11,10 +11,12 @@ from collections import Counter, OrderedDict, deque
 from collections.abc import Callable, Iterator
 from copy import deepcopy
 from itertools import pairwise
+from math import inf
 from typing import Any, NamedTuple
 
 import pyarrow as pa
 
+from ..readers.times import units_per_second
 from .check import check_records
 from .extents import MAX_EXTENTS, Extent, group_extents
 from .positions import Position, parse_position
@@ -60,8 +62,9 @@ class _OrderingGroups:
         self.highest: OrderedDict[OrderingGroup, _Seen] = OrderedDict()  # least recently used first
         self.first: OrderedDict[_Message, Row] = OrderedDict()  # the first record of each message
         self.messages: Counter[tuple[OrderingGroup, Position]] = Counter()  # how many of those have each position
-        self.latest: dict[OrderingGroup, float] = {}  # the last time of each ordering group in `highest`
+        self.latest: dict[OrderingGroup, Row] = {}  # the last record with a time of each ordering group in `highest`
         self.has_forgotten_groups = self.has_forgotten_messages = self.has_falling_times = False
+        self.least_clock_gap = inf  # in seconds, between successive records of a group with different clocks
         self.possible_retries = 0  # see `SequenceCounts`
 
     def add(self, seen: _Seen) -> tuple[Relation, Row]:
@@ -75,8 +78,10 @@ class _OrderingGroups:
         self.highest[group] = highest if highest and highest.position >= seen.position else seen
         self.first.setdefault(message, seen.record)
         if (time := seen.record["time"]) is not None:
-            self.has_falling_times |= time < self.latest.get(group, time)
-            self.latest[group] = time
+            before, self.latest[group] = self.latest.get(group, seen.record), seen.record
+            self.has_falling_times |= time < before["time"]
+            if before.get("clock") != seen.record.get("clock"):
+                self.least_clock_gap = min(self.least_clock_gap, abs(time - before["time"]) / units_per_second(time))
         self._forget_oldest()
         if highest is None:
             return Relation.FIRST, seen.record
@@ -236,7 +241,11 @@ class SequenceMonitor:
             self.counts.possible_retries = max(self.counts.possible_retries, groups.possible_retries)
             if comparison.columns == self.rules.group_columns:  # the totals are those of the main grouping
                 self.counts.add_relation(relation)
+                self.counts.has_close_times |= self.rules.compares_clocks and groups.least_clock_gap < self.rules.skew
             if kind := self.rules.classify(comparison, relation):
+                self.counts.is_late_by_one_clock |= kind == REGRESSION and other.get("clock") == seen.record.get(
+                    "clock"
+                )
                 yield build_finding(kind, seen.record, other), comparison.guess
 
     def check_by_time(self) -> SequenceCounts | None:

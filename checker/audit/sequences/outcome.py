@@ -21,7 +21,6 @@ from precede.checker.support.verdicts import Verdict, append_restrictions, requi
 from ..execution_audit import LOCAL_ENGINE
 from ..output.report import describe_missing_resources, describe_unread_lines, format_location
 from ..problem_codes import NO_ROW_ORDER
-from ..readers.detection import CONSOLE
 from ..readers.failure_fields import has_known_outcomes
 from ..readers.fields import is_partition
 from ..readers.read_stats import LogSurvey
@@ -129,7 +128,7 @@ class SequenceOutcome:
     uses_spark: bool = False
     has_forgotten_positions: bool = False  # with --follow: whether messages have left the window
     survey: LogSurvey | None = None  # how much of each log was read
-    choice: Choice | None = None  # if the answer depends on how the files belong together
+    choice: Choice | None = None  # if the answer depends on the reading
     is_violated_if_joined: bool = False  # whether the choice's command for one log is known to find a violation
     is_contested: bool = False  # whether that alone stands in the way of a verdict
 
@@ -438,10 +437,10 @@ class SequenceOutcome:
         if counts.has_equal_times:
             reasons.append(f"records with different positions have the same time, {NO_ROW_ORDER}")
         reasons += self._list_left_out_reasons()
-        if self.rules.gaps and self.shared_positions and not counts.undecided_by:
+        if self.rules.gaps and self.shared_positions and not (counts.undecided_by or self.is_contested):
             reasons.append(
                 "several replicas or files have the same positions, so one may hide a gap of another; if each must "
-                "have all, audit each alone, or name the field that tells them apart with --field group=NAME"
+                "have all, give --process each, or audit each file alone"
             )
         return reasons if reasons or self.violating_kinds else self._list_evidence_reasons()
 
@@ -570,9 +569,6 @@ class SequenceOutcome:
             yield "a repeat from before the --window counts as a regression"
         if REGRESSION in kinds and self.rules.field.endswith("source.pos"):
             yield "assuming no failover to another MySQL server"
-        is_from_console = any(log.format == CONSOLE for log in self.sources)
-        if is_from_console and self.rules.has_bare_partitions:
-            yield "assuming that all records are of one topic"
 
     def _describe_unchecked(self) -> list[str]:
         counts = self.counts
@@ -581,9 +577,6 @@ class SequenceOutcome:
             omitted.append(f"the order of different messages with one position ({counted(counts.ties, 'tie')})")
         if self.may_miss_fields and counts.copies:
             omitted.append("fields that the first records lack")
-        if self.shared_positions:
-            between = "known steps" if self.rules.has_statements else "replicas"
-            omitted.append(f"repeats between {between} or files ({self.shared_positions:,})")
         if self.time_field and not (self.rules.order or self.rules.watches_times):
             omitted.append("the timestamps, which are the producer's or the broker's")
         if not self.rules.gaps:

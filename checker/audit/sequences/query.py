@@ -20,6 +20,7 @@ from operator import or_
 from typing import Any, NamedTuple
 
 from precede.checker.support.errors import UsageError
+from ..readers.times import EPOCH_UNITS, MIN_EPOCH_SECONDS
 from ..tables import shorten
 from .extents import MAX_EXTENTS, Extent
 from .rows import Rows, Values
@@ -53,6 +54,7 @@ class RecordSummary(NamedTuple):
     shares_replicas: bool  # whether some replica belongs to several consumers
     has_numbers: bool  # whether every position is a whole number
     has_prefixes: bool = False  # whether some position has one
+    has_clocks: bool = False
 
     def simplify(self, group: tuple[str, ...]) -> tuple[str, ...]:
         """Return columns that form the same groups, with "consumer" in place of "replica" if possible."""
@@ -82,6 +84,8 @@ def run_query(
     if rules.gaps and not summary.has_numbers:
         raise gaps_error(rules)
     _classify(counts, list(_compare(counts, compared, summary, rules)), rules)
+    if rules.compares_clocks and summary.has_clocks:
+        _compare_clocks(counts, compared, rules)
     if rules.watches_lines:
         rows = compared.scan([*rules.group_columns, "file"], {"highest": "position", "latest": "time"}, by=["line"])
         falls = (rows["time"] < rows["latest"], rows["position"] < rows["highest"])
@@ -96,6 +100,26 @@ def run_query(
             for one in records.list_ranges(rules.extent_columns, widest, MAX_EXTENTS):
                 lowest, highest = int(one["lowest"]), int(one["highest"])
                 counts.extents.append(Extent.of(one, lowest, highest, has_gap=highest - lowest >= one["size"]))
+
+
+def _compare_clocks(counts: SequenceCounts, records: Rows, rules: SequenceRules) -> None:
+    """Find out whether the skew could change the order of two records.
+
+    Then more records closely follow another one of their group than one of their group and their own clock.
+    """
+
+    def count_close(group: Sequence[str]) -> int:
+        rows = records.scan(group, {"latest": "time"}, by=["time"])
+        skew = rules.skew
+        for unit in sorted(EPOCH_UNITS):
+            skew = rows.choose(rows["time"] > MIN_EPOCH_SECONDS * unit, rules.skew * unit, skew)
+        return rows.sum(~rows["is_first"] & (rows["time"] - rows["latest"] < skew))[0]
+
+    own_clock = [*rules.group_columns, "clock"]
+    counts.has_close_times = count_close(rules.group_columns) > count_close(own_clock)
+    if counts.has_close_times and counts.findings[REGRESSION]:
+        rows = records.scan(own_clock, {"highest": "position"})
+        counts.is_late_by_one_clock = any(rows.sum(~rows["is_first"] & (rows["position"] < rows["highest"])))
 
 
 def _compare(

@@ -64,15 +64,17 @@ def note_guesses(rules: SequenceRules, forms: Sequence[LogFormat], reading: Read
         templates=tuple(text.templates for text in texts),
         has_bare_partitions=meanings & {"partition", "channel", "sender"} == {"partition"},
     )
+    rules = rules._replace(names_consumers=any(map(reading.fields.get, ("process", "service", "group", "execution"))))
     if reading.parser or all(form.format == SPANS for form in forms):
         return rules
     groups = [name for form in forms for name in form.layout.sampled_fields("group")]
-    names_consumers = any(map(reading.fields.get, ("process", "service", "group", "execution")))
+    is_stated = rules.names_consumers or rules.replicas == "each"
     causes = [] if "status" in reading.fields else ["failed"]
     if "kind" not in reading.fields and not reading.words.custom:
         causes += ["sends", "receipts", "failure_lines"]
     return rules._replace(
-        guesses_consumers=not (names_consumers or any(map(is_consumer_group, groups))),
+        guesses_fields=True,
+        guesses_consumers=not (is_stated or any(map(is_consumer_group, groups))),
         guessed_causes=tuple(causes),
     )
 
@@ -134,13 +136,27 @@ def _add_prefixes(streams: pa.ChunkedArray, positions: pa.ChunkedArray) -> pa.Ch
     return join_with_slash(streams, pa.chunked_array([prefixes.take(indices % len(prefixes))]))
 
 
+def _name_sources(events: pa.Table, dropped: frozenset[str]) -> pa.ChunkedArray:
+    """Return "topic/partition/sender" for each event, without the `dropped` parts."""
+    channel = events["channel"]
+    if {"channel", "partition"} <= dropped:
+        channel = pa.chunked_array([pa.nulls(events.num_rows, pa.string())])
+    elif dropped & {"channel", "partition"}:
+        channel = pc.replace_substring_regex(channel, "^.*/" if "channel" in dropped else "/[^/]*$", "")
+    return channel if "sender" in dropped else join_with_slash(channel, events["sender"])
+
+
 def _build_records(events: pa.Table, rules: SequenceRules) -> pa.Table:
     """Convert the selected `EVENTS` to `RECORDS`. "worker-1" and "worker-2" are replicas of the consumer "worker"."""
     processes, numbers = dictionary_encode(events["process"])
     stems = pa.array([strip_replica(name) for name in processes.to_pylist()], pa.string())
     stems = events["process"] if stems.equals(processes) else stems.take(numbers)
     consumer = pc.coalesce(events["group"], events["service"], stems)
-    replica = pc.coalesce(events["group"], join_with_slash(events["process"], events["instance"]))
+    clock = join_with_slash(events["process"], events["instance"])
+    replica = consumer if rules.replicas == "service" else pc.coalesce(events["group"], clock)
+    consumer = replica if rules.replicas == "each" else consumer
+    if rules.writers:
+        clock = join_with_slash(clock, pa.chunked_array([rules.writers]).take(events["file"]))
     stage = step = pa.nulls(events.num_rows, pa.string())
     if rules.has_statements:
         text = pc.binary_join_element_wise(pc.fill_null(events["text"], ""), "\t\t", "")  # --field may name any text
@@ -151,10 +167,11 @@ def _build_records(events: pa.Table, rules: SequenceRules) -> pa.Table:
     run = pc.if_else(pc.equal(events["execution"], ""), None, events["execution"])
     scope = join_with_slash(run, events["namespace"])
     identity = ("content", "details") if rules.compares_details else ("content",)
-    source = join_with_slash(events["channel"], events["sender"])
+    source = _name_sources(events, rules.dropped)
     columns = {
         "consumer": join_with_slash(scope, consumer),
         "replica": join_with_slash(scope, replica),
+        "clock": clock,
         "stage": stage,
         "step": step,
         "source": source,

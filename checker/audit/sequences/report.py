@@ -38,8 +38,9 @@ class SequenceResult(AuditResult):
         alternative: Alternative | None = None,
         readings: Iterable[dict[str, str]] = (),
     ) -> None:
-        super().__init__(verdict_exit_code(outcome.verdict), None, templates=describe_templates(outcome, command))
-        self.outcome, self._alternative, self._readings = outcome, alternative, list(readings)
+        templates = describe_templates(outcome, command)
+        super().__init__(verdict_exit_code(outcome.verdict), None, templates=templates, readings=readings)
+        self.outcome, self._alternative = outcome, alternative
 
     @property
     def keys(self) -> dict[str, list[str]]:

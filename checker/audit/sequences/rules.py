@@ -55,6 +55,7 @@ RECORDS = pa.schema(
     [
         ("consumer", pa.string()),  # the consumer group, else the service without the number of a replica
         ("replica", pa.string()),  # the consumer group, else the process with its instance
+        ("clock", pa.string()),  # who took its time: the process with its instance, and see `SequenceRules.writers`
         ("stage", pa.string()),  # for a line of text: its template, a tab, and what may name a stream; else null
         ("step", pa.string()),  # for a line of text: the step of the handling, as far as known verbs tell; else null
         ("source", pa.string()),  # topic, partition and sender, as far as positions count within them; or null
@@ -132,6 +133,18 @@ class SequenceRules(NamedTuple):
     has_separate_runs: bool = False  # with --separate; the name of each consumer then begins with that of its log
     merges: bool = False  # with the order "time": whether each file keeps the order of its lines
     watches_lines: bool = False  # whether the order "time" is only a guess, as for a table without --order
+    skew: float = 0.0  # by how many seconds two clocks may differ
+    writers: tuple[str, ...] = ()  # for each file, a name that it shares with the files that have the same clock
+    replicas: str | None = None
+    """With --process: "each" if each replica gets all messages, or "service" if those of a service share the work."""
+    guesses_fields: bool = False  # whether names suggest the meanings of fields; spans and --parser state them
+    names_consumers: bool = False  # whether the user has named a field that tells consumers apart
+    dropped: frozenset[str] = frozenset()  # of "channel", "partition" and "sender": those that divide no groups
+
+    @property
+    def compares_clocks(self) -> bool:
+        """Whether the verdict rests on the times of clocks that may differ."""
+        return bool(self.skew) and (self.watches_times or self.order == "time")
 
     def list_comparisons(
         self, has_files: bool, has_replicas: bool, has_streams: bool, has_consumers: bool, has_prefixes: bool = False
@@ -265,6 +278,9 @@ class SequenceCounts:
     falling_positions: int = 0
     """With `SequenceRules.watches_lines`: the records whose time, and those whose position, is lower than in an earlier
     line of their file and ordering group."""
+    has_close_times: bool = False
+    """With `SequenceRules.compares_clocks`: whether two records of a group are within the skew by different clocks."""
+    is_late_by_one_clock: bool = False  # then: whether a record is late among those with its own clock
     left_out: Counter[str] = field(default_factory=Counter)
     """The number of events that are no records, by the causes of `records.LEFT_OUT`."""
     ties: int = 0

@@ -18,6 +18,7 @@ from ..on_spark.cluster import Cluster
 from ..readers.detection import PARQUET, SAMPLE_LINES, SHIVIZ, SPANS, TRACE
 from ..readers.fields import is_partition
 from ..readers.late_fields import LateFields
+from ..readers.process_names import name_by_whole_path
 from ..readers.read_stats import STATS_COLUMNS, LogSurvey
 from ..readers.rotation import differ_in_words, name_series
 from ..readers.row_order import arrange_logs, choose_row_order, has_foreign_times
@@ -31,7 +32,7 @@ from ..readers.sources import (
     read_spans,
     skip_if_unreadable,
 )
-from ..readings import ask_lines_or_times, ask_names_or_dates, ask_one_or_several
+from ..readings import ask_lines_or_times, ask_names_or_dates, ask_one_or_several, require_agreement
 from ..tables import format_option, shorten
 from .check import check_records
 from .field_summary import describe_fields
@@ -39,6 +40,7 @@ from .grouping import list_grouping_fields
 from .mixed_logs import list_field_reasons, share_stream_fields
 from .outcome import SequenceOutcome
 from .records import HOUR, list_delivering_processes, note_guesses, select_records
+from .rivals import compare_rivals
 from .rules import GAP, REGRESSION, SequenceCounts, SequenceRules
 
 
@@ -67,8 +69,8 @@ def audit_sequences(
     is_mixed = outcome.rules.order == "time" and tables and count_logs(logs) > 1 and not _is_one_series(outcome)
     if outcome.violating_kinds and is_mixed and not is_stated:
         apart = audit(replace(reading, separate=True, notes=[], doubts=[])).verdict
-        if apart != Verdict.VIOLATED:
-            choice = ask_one_or_several(f"the answer is `violated` together, but `{apart}` apart")
+        question = ask_one_or_several(f"the answer is `violated` together, but `{apart}` apart")
+        if choice := require_agreement([Verdict.VIOLATED, apart], question):
             return replace(outcome, choice=choice, is_contested=True)
     if outcome.is_violated_if_joined:
         apart_outcome = audit(replace(reading, separate=True, notes=list(reading.notes), doubts=list(reading.doubts)))
@@ -150,12 +152,15 @@ def check_logs(
     is_rotated = all(log.current_file and log.current_file == logs[0].current_file for log in logs)
     is_timed = rules.watches_times and all(log.form.layout.sampled_fields("time") for log in logs)
     rules = rules._replace(is_one_log=is_rotated and is_timed and not any(log.is_unordered for log in logs))
+    if rules.order == "time" and count_logs(logs) > 1:  # each may have a clock of its own
+        rules = rules._replace(writers=tuple(log.table or name_by_whole_path(log.path, ()) for log in logs))
     if cluster:
         from ..on_spark.job import open_sequence_check
 
         engine = f"Spark on {cluster.address}"
         with open_sequence_check(survey, cluster, progress) as check_on_spark:
-            return replace(_check_files(survey, rules, check_on_spark), engine=engine, uses_spark=True)
+            outcome = compare_rivals(_check_files(survey, rules, check_on_spark), check_on_spark)
+        return replace(outcome, engine=engine, uses_spark=True)
     survey.logs = read_spans(list(survey.logs), reading)
     events = read_all(survey.logs, reading, progress)
     survey.count(events.select(STATS_COLUMNS).to_batches())
@@ -167,7 +172,7 @@ def check_logs(
         counts.left_out.update(left_out)
         return counts
 
-    return _check_files(survey, rules, check)
+    return compare_rivals(_check_files(survey, rules, check), check)
 
 
 def _check_files(
@@ -181,8 +186,8 @@ def _check_files(
     merging = rules._replace(order="time", merges=True, watches_times=False)
     if outcome.verdict != Verdict.INCOMPLETE and _may_contradict_dates(logs, rules, survey.options):
         by_dates = _check_all_readings(survey, merging, run_check).verdict
-        if by_dates not in (outcome.verdict, Verdict.INCOMPLETE):
-            return replace(outcome, choice=ask_names_or_dates(logs), is_contested=True)
+        if choice := require_agreement({outcome.verdict, by_dates} - {Verdict.INCOMPLETE}, ask_names_or_dates(logs)):
+            return replace(outcome, choice=choice, is_contested=True)
     by_time = outcome.by_time or counts
     rests_on_files = "files" in counts.undecided_by or any(one.file != one.other_file for one in by_time.examples)
     if rules.order or rules.is_one_log or outcome.verdict != Verdict.INCOMPLETE or not rests_on_files:

@@ -30,14 +30,16 @@ The manual: docs/guides/auditing.md. The codes of problems in a report: docs/ref
 Exit codes:
   0        every log was understood, and every execution is causally ordered
   12       causal order or --sequence is violated, handlers of one key race, or the log does not follow --model
-  3        no violation was found, but something was not understood or nothing compared; the first line says what to do
+  3        something was not understood or nothing compared, or the answer rests on a guess; it says what to do
   2        wrong options, or a regular expression that exceeds --parse-limit
   153      a log that cannot be read or is of no known format; --out that cannot be written
 """
 SECONDS_PER_UNIT = {"": 1.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 
 
-def _parse_skew(context: click.Context, parameter: click.Parameter, value: str) -> float:
+def _parse_skew(context: click.Context, parameter: click.Parameter, value: str | None) -> float | None:
+    if value is None:
+        return None
     found = re.fullmatch(r"(\d*\.?\d+(?:e-?\d\d?)?) ?([mun]?s|)", value, re.ASCII)
     if not found:
         raise click.BadParameter(f"{value!r} is not a duration such as 50ms or 0.05")
@@ -47,7 +49,7 @@ def _parse_skew(context: click.Context, parameter: click.Parameter, value: str) 
 @click.command(epilog=EPILOG)
 @click.argument("logs", nargs=-1, metavar="LOG...")
 @declared_options(AuditOptions, without=("skew", "format"))
-@declared_option(AuditOptions, "skew", default="0", callback=_parse_skew)
+@declared_option(AuditOptions, "skew", type=str, callback=_parse_skew)
 @declared_option(AuditOptions, "format", type=click.Choice(LOG_FORMATS, case_sensitive=False))
 @ascii_option
 @json_option

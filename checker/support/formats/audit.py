@@ -79,7 +79,7 @@ _LOG_FIELDS: Fields = {
 }
 
 _READING_FIELDS = {
-    "readings": (Added[list[Any]], "if the answer depends on how the files belong together: each way; else empty"),
+    "readings": (Added[list[Any]], "if the answer depends on how the logs are read: each way; else empty"),
     "readings[].condition": (str, "when it is the right one"),
     "readings[].command": (str, "the command that audits the logs in that way"),
 }
@@ -311,7 +311,7 @@ _GROUPING_FIELDS = {
         Added[list[str] | None],
         "the fields for each of whose values the positions must rise; empty for the whole log; null without --sequence",
     ),
-    "alternative": (Added[dict | None], "another grouping or order of the records that may change the answer; or null"),
+    "alternative": (Added[dict | None], "another grouping or order that may help, beside the `readings`; or null"),
     "alternative.grouping": (list[str], "its fields, as in `grouping`"),
     "alternative.verdict": (Outcome, "its verdict on the sample"),
     "alternative.sampled_records": (int | None, "on how many of the first records it was tried; null for all"),
@@ -376,6 +376,7 @@ FOLLOWED_AUDIT = Format(
         "exit_code": (int, "the exit code of `precede audit --follow`"),
         "answer": (str, "the last line of the report: the verdict with its counts and reasons"),
         "lines": (list[str], "the last 1,000 lines of the report at most: the findings, and then the answer"),
+        **_READING_FIELDS,
         **_TEMPLATE_FIELDS,
         **_GROUPING_FIELDS,
         **RESTRICTION_FIELDS,
