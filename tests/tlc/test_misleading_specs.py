@@ -231,7 +231,7 @@ def test_a_late_build_of_the_stable_branch_has_the_old_defects(tmp_path):
     stable = write_jar(tmp_path / "stable.jar", "2024-08-05", "tool/impl/Tool")
     current = write_jar(tmp_path / "current.jar", "2026-04-29", "tool/impl/Tool", "module/TLCGetSet")
     assert {615, 726, 1145} <= {defect.issue for defect in DEFECTS if defect.affects(stable)}
-    assert {defect.issue for defect in DEFECTS if defect.affects(current)} == {525, 648, 725, 1407, 1432, 819}
+    assert {defect.issue for defect in DEFECTS if defect.affects(current)} == {297, 525, 648, 725, 1407, 1432, 819}
     assert max(defect.fixed for defect in DEFECTS if defect.fixed != NOT_FIXED) == LATEST_FIX
 
 

@@ -91,7 +91,7 @@ DEFECTS = (
         java_option="-Dtlc2.value.impl.LazyValue.off=true",
     ),
     Defect(
-        297, "fails on a definition in an instance that stands for variables", LATEST_FIX,
+        297, "fails on a definition in an instance that stands for variables", NOT_FIXED,
         triggers.find_variables_of_instance, _is_undefined_error,
     ),
     # Issue 1302 has the same trigger, and was fixed two weeks earlier.
