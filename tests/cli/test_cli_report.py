@@ -149,7 +149,9 @@ def test_logged_progress_reaches_a_pipe_after_a_quiet_start_and_then_ever_more_r
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("words", ["claims KS-2a --quick", "minimal ks --sends 1", "ablate bss --sends 2"])
+@pytest.mark.parametrize(
+    "words", ["claims KS-2a --quick", "minimal ks --sends 1", "ablate bss --sends 2", "prove null --dests unicast"]
+)
 def test_a_long_command_is_not_silent_in_a_pipe(words, monkeypatch, capsys):
     monkeypatch.setattr("precede.checker.support.progress.QUIET_SECONDS", 0)
     run(words.split())

@@ -16,6 +16,7 @@ from precede.checker.api.claim_proofs import ClaimProofOptions, run_claim_proofs
 from precede.checker.api.proof import ProveOptions, run_proof, save_conditions
 from precede.checker.support.errors import UsageError
 from precede.checker.support.portable import reuse_freed_memory
+from precede.checker.support.progress import LoggedProgress
 from precede.models.catalog import CATALOG
 from ..common.declared_options import declared_option, declared_options
 from ..common.options import console_for, json_option, reject_options, run_options
@@ -56,7 +57,7 @@ def prove(
     reject_options("claims of the papers, such as C-KS-T4", "condition_limit", "traces")
     options = ProveOptions(ids[0], seeds=seeds, smt2=smt2, formulas=formulas, **model_values)
     reuse_freed_memory()
-    outcome = run_job(run_proof, options, trace_target, json_target)
+    outcome = run_job(run_proof, options, trace_target, json_target, LoggedProgress)
     try:
         return report(outcome, trace_target, json_target)
     finally:
@@ -70,7 +71,7 @@ def _is_model_name(name: str) -> bool:
 
 
 def _prove_claims(options: ClaimProofOptions, json_target: str | None) -> int:
-    proofs = run_job(run_claim_proofs, options, json_target=json_target)
+    proofs = run_job(run_claim_proofs, options, json_target=json_target, line=LoggedProgress)
     exit_code = report(proofs, json_target=json_target)
     if options.smt2 is not None:
         _print_conditions(options.smt2, save_claim_conditions(proofs, options.smt2), json_target)

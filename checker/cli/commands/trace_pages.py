@@ -18,7 +18,7 @@ from precede.checker.core.trace import Trace, read_trace
 from precede.checker.support import output_kinds as kinds
 from precede.checker.support.errors import UsageError
 from precede.checker.support.outputs import STDOUT, Output, require_folder, require_outputs, write_output, write_outputs
-from precede.checker.support.progress import ProgressLine, counted
+from precede.checker.support.progress import LoggedProgress, counted
 from ..common.options import model_option, reject_options, require_output_option, write_or_print
 from ..common.page_opening import open_page, write_temporary_page
 from ..common.program_options import takes_program
@@ -68,7 +68,7 @@ def html(
         reject_options(needed, "model", "program", "beside", "max_states")
     second = None if beside is None else load_model(beside, readings, settings)
     documents = []  # "called" is the title of each
-    with ProgressLine() as progress:
+    with LoggedProgress() as progress:
         for file, trace in zip(files, traces, strict=True):
             progress.update(f"{file.name}: exploring the states around the run")
             if second is not None and not isinstance(trace, Trace):
@@ -118,7 +118,7 @@ def gallery(files: tuple[Path, ...], output: Path, title: str) -> None:
         raise UsageError("a trace called index would get the page index.html, which is the gallery: rename it")
     exhibits = exhibits or bundled_exhibits()
     require_folder(output, "-o", dict.fromkeys(["index.html", *(each.page for each in exhibits)], kinds.PAGE))
-    with ProgressLine() as progress:
+    with LoggedProgress() as progress:
         for number, exhibit in enumerate(exhibits, 1):
             progress.update(f"run {number} of {len(exhibits)}: {exhibit.name}")
             # `ahead` limits the nearby states into which the reader can branch.
@@ -153,7 +153,7 @@ def write_site(folder: Path, render: Callable[[], Iterable[tuple[str, str]]]) ->
     """
     require_folder(folder, "-o", {"index.html": kinds.PAGE})
     outputs = []
-    with ProgressLine() as progress:
+    with LoggedProgress() as progress:
         for name, text in render():
             kind = kinds.PAGE if name.endswith(".html") else kinds.SOURCE
             outputs.append(Output("-o", folder / name, kind, text.encode()))
