@@ -27,7 +27,8 @@ def list_unread_options(survey: LogSurvey, given: Sequence[LogPath | RemoteFolde
     suspects, words = [one for stats in survey.stats for one in stats.list_suspects()], survey.options.words
     having = next((stats for stats in survey.stats if stats.list_suspects()), None)
     options = _offer_to_read(suspects[0], having.log.form, survey.options) if having else {}
-    conditions, changes = [], {}
+    conditions = []
+    changes: dict[str, Any] = {}
     if suspects and all(one.word for one in suspects):
         conditions.append(f"lines such as `{suspects[0].text}` are no records")
         changes["other"] = _add_words(words, OTHER, suspects)

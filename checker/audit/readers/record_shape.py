@@ -60,7 +60,9 @@ class _Outline(NamedTuple):
 
 
 def _outline_text(text: str) -> _Outline:
-    skeleton, words, names, values, name = [], [], [], [], ""
+    skeleton: list[str] = []
+    words: list[str] = []
+    names, values, name = [], [], ""
     for token in _TOKEN.finditer(text, 0, MAX_SCANNED_LENGTH):
         if token["name"]:
             name = token[0].lower()
@@ -199,7 +201,8 @@ class RecordShape:
     def find_steps(self, entries: Sequence[tuple[str, Record | Skipped]]) -> frozenset[str]:
         """Return `steps`, given each entry after its position. A line that lags behind its record may be a repeat."""
         last = {position: index for index, (position, _) in enumerate(entries)}
-        accompanied, errors, lagging, latest = defaultdict(set), set(), set(), ""
+        accompanied: dict[str, set[str]] = defaultdict(set)
+        errors, lagging, latest = set(), set(), ""
         for index, (position, entry) in enumerate(entries):
             latest = position or latest
             if not position and (suspect := self.examine(entry)):
