@@ -34,14 +34,16 @@ def encode_reason(trace: Trace, explanations: Sequence[Explanation], marks: Sequ
     why, whole = (_encode_rows(trace, explanations, marks, verbose) for verbose in (False, True))
     if not why:
         return None
+    steps = {piece.target for row in why for piece in row.get("pieces", ()) if piece.kind == "step"}
+    # An explanation counts indices from 0, so its names are those of the page only if that does too.
+    read = _encode_reads(explanations[0]) if explanations and not trace.first_index else None
     return {
         "why": why,
         "whole": [] if whole == why else whole,
         "step": trace.violated_after,
-        "steps": sorted({piece.target for row in why for piece in row.get("pieces", ()) if piece.kind == "step"}),
+        "steps": sorted(steps),
         "explained": [[format_message_id(one.message), one.process] for one in explanations],
-        # An explanation counts indices from 0, so its names are those of the page only if that does too.
-        "read": _encode_reads(explanations[0]) if explanations and not trace.first_index else None,
+        "read": read,
     }
 
 

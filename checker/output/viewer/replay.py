@@ -109,7 +109,7 @@ class _Replayer:
         if trace.violation is not None:
             names.append(trace.violation.property)
         self.classes = trace.stored_classes()  # those whose values the trace stores with the class name
-        recorder = Recorder(self.calls, pool, self.classes, trace.violation and trace.violation.message)
+        recorder = Recorder(self.calls, pool, self.classes, trace.violation.message if trace.violation else None)
         self.result = Replay(recorder, tuple(dict.fromkeys(names)), self.claim, _find_crowded_states(trace))
         self.violated: frozenset[str] = frozenset()  # the properties that some delivery has violated so far
         self.changed_locals: dict[tuple[int, int], LocalState] = {}  # by (step, process); step 0 has all processes
