@@ -69,6 +69,7 @@ class AuditOutcome:
     unread: Sequence[str] = ()  # why each file that seems to be no log was not read
     uses_spark: bool = False
     divided: int = 0  # the executions that Spark has divided among several tasks
+    is_semantic: bool = False  # whether the order is that of the dependencies of a semantic model
     codes: frozenset[str] = frozenset()  # those of the `reasons.CAUSES_FIRST` that occur
     is_contested: bool = False  # whether the readings of the logs disagree
     readings: list[dict[str, str]] = field(default_factory=list)  # then: the command for each way (see `readings`)

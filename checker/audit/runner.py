@@ -149,6 +149,7 @@ def _audit_logs(
             uses_spark=cluster is not None,
             resumed=len(done),
             rules=rules,
+            is_semantic=bool(options.dependencies),
             command=request.command,
             evidence=Evidence(request.rules.key, count_logs(logs)),
             notes=arrangement.survey.options.notes,

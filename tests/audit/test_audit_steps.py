@@ -155,21 +155,24 @@ def test_the_declared_dependency_of_a_send_is_replayed(tmp_path):
     assert replay(tmp_path, "gk")["verdict"] == "different step"
 
 
-def overtake(folder):
+def overtake(folder, arrives=True):
     """Log a run of gk in which 3 gets 2.1 before 1.1, on which it does not depend."""
     group = LoggedGroup("gk")
     group.send(1)
     group.pass_frames(1, 2)
     group.send(2, depends_on=None)
     group.pass_frames(2, 3)
-    group.pass_frames(1, 3)
+    if arrives:
+        group.pass_frames(1, 3)
     group.write_logs(folder)
     return group
 
 
-def test_a_semantic_model_is_judged_by_its_dependencies(tmp_path):
-    group = overtake(tmp_path)
+@pytest.mark.parametrize("arrives", [True, False])
+def test_a_semantic_model_is_judged_by_its_dependencies(tmp_path, arrives):
+    group = overtake(tmp_path, arrives)
     assert precede.audit(tmp_path).exit_code == precede.audit(tmp_path, model="gk").exit_code == 0
+    assert precede.audit(tmp_path).json["answer"].startswith("holds: semantic order, for the")
     group.steps[2][-1]["depends_on"] = 1
     group.write_logs(tmp_path)
     assert precede.audit(tmp_path).json["answer"].startswith("violated: 2.1 was delivered at process 3 before 1.1")
@@ -183,6 +186,35 @@ def test_real_nodes_that_overtake_their_dependencies_are_violated(tmp_path):
     deliveries = [line for line in lines if '"deliver"' in line]
     log.write_text("".join([*(line for line in lines if line not in deliveries), *reversed(deliveries)]))
     assert precede.audit(tmp_path, order="lines").exit_code == 12
+
+
+class IndependentGroup(LoggedGroup):
+    def send(self, process, to=None):
+        return super().send(process, to, depends_on=self.random.choice([None, *self.events[process][-3:]]))
+
+
+@pytest.mark.slow
+def test_random_dependencies_hold_and_full_ones_are_causal_order(tmp_path):
+    def count_early():
+        return precede.audit(tmp_path).json["executions"][0]["early_deliveries"]
+
+    totals = []
+    for seed in range(3):
+        group = IndependentGroup("gk", processes=4, seed=seed)
+        group.run_at_random(60)
+        group.write_logs(tmp_path)
+        assert precede.audit(tmp_path).holds, seed
+        for steps in group.steps.values():
+            events = 0
+            for step in steps:
+                step.update({"depends_on": events} if "depends_on" in step else {})
+                events += ("depends_on" in step) + len(step.get("delivers", ()))
+        group.write_logs(tmp_path)
+        totals.append(count_early())
+        for log in tmp_path.glob("*.ndjson"):
+            locate_steps(log).unlink()
+        assert count_early() == totals[-1], seed
+    assert any(totals)
 
 
 def test_dependencies_that_are_not_recorded_leave_an_overtaking_open(tmp_path):

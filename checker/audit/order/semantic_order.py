@@ -39,6 +39,7 @@ def apply_dependencies(analysis: Analysis, by_file: Mapping[int, Dependencies]) 
     if unrecorded and not len(pairs.event):
         analysis.report_at(execution, unrecorded[0], "no-dependencies", UNRECORDED)
     analysis.note_count("deliveries that overtake only what they do not depend on", len(early) - len(pairs.event))
+    analysis.check.pairs += analysis.overtook_undelivered  # only pairs of two deliveries are counted so far
     is_fifo = handlers.sender[pairs.message] == handlers.sender[execution.message[pairs.event]]
     analysis.check.early, analysis.check.early_fifo = pairs, pairs.select(is_fifo)
     analysis.held = analysis.causal_pair = analysis.fifo_pair = None

@@ -205,7 +205,8 @@ def _state_verdict(result: AuditOutcome) -> str:
     coverage = format_coverage(result.evidence, result.totals, result.rules)
     if result.evidence.excuse:  # to name the property and the deliveries would suggest that they were tested
         return f"holds: {coverage}"
-    return f"holds: causal order{scope}, for the {deliveries} of the log; {coverage}"
+    order = "semantic" if result.is_semantic else "causal"
+    return f"holds: {order} order{scope}, for the {deliveries} of the log; {coverage}"
 
 
 def format_pair_count(evidence: Evidence) -> str:
