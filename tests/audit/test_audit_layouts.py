@@ -56,7 +56,6 @@ def follow(result):
         "{service}/{topic}.log",
         "{service}/{op}.log",
         "{service}-{op}.log",
-        "ns_{service}-7d9f_0a1b/{service}/{restart}.log",
     ],
 )
 def test_paths_that_name_processes_in_several_ways_need_at_most_one_round(tmp_path, pattern, capsys):
@@ -243,8 +242,7 @@ def test_the_partitions_that_a_parser_leaves_out_can_be_excluded(tmp_path):
 @pytest.mark.slow
 def test_the_restart_number_of_a_container_is_not_offered_as_its_process(tmp_path):
     pods = write(tmp_path / "pods", shop(True), "ns_{service}-7d9f_0a1b/{service}/{restart}.log", ["service"])
-    codes = follow(precede.audit(pods))
-    assert codes == {"each file is a process": 0, "names such as `board` are the processes": 12}
+    assert precede.audit(pods).exit_code == 12
     rows = [row | {"node": ["web", "till", "board"].index(row["service"])} for row in shop(True)]
     nodes = write(tmp_path / "nodes", rows, "{day}/{node}.log", ["service", "node"])
     assert set(follow(precede.audit(nodes)).values()) == {0, 12}

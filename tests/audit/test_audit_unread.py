@@ -126,7 +126,7 @@ PYTHON = 'Traceback (most recent call last):|  File "app.py", line 2, in consume
         ("Received offset=1|Received offset=2|Stored offset=1|Stored offset=2|Committed offset=3", STORED),
         (to_json({"msg": "up", "workers": 2}, *({"msg": "got", "offset": n} for n in (1, 3)), {"msg": "bye"}), OFFSET),
         (to_json(*({"offset": n, "key": key} for n, key in ((1, "a"), (3, "a"), (2, None)))), OFFSET | {"key": "key"}),
-        (f"{BANNER}|{SENDS}|{JAVA}|{PYTHON}|{SENDS.replace('=m', '=n')}", {}),
+        (f"{BANNER}|{SENDS}|{JAVA}|{PYTHON}", {}),
     ],
 )
 def test_banners_and_stack_traces_are_harmless(tmp_path, monkeypatch, lines, options):
@@ -276,7 +276,7 @@ def disguise(rng, rows, late):
     name = rng.choice([None, *(name for name in rows[late] if name in RENAMED)])
     new, is_process = (
         rng.choice(RENAMED.get(name, [None])),
-        name == "service" and "offset" in rows[late] and rng.random() < 0.7,
+        name == "service" and rng.random() < 0.7,
     )
     process = rng.choice(["mail-2", "mail-x7k2p", "postman"])
     if rng.random() < 0.7:

@@ -51,8 +51,8 @@ MAX_DEPTH = 3
 NO_OUTCOME = -1
 """In place of an `Outcome`, for a row that says nothing about success or failure."""
 STACK_TRACE = re.compile(
-    r"""\s++(?:at \D.*(?:\)|:\d+|:line \d+)$|File ")|    [\w. =]++\(|(?:Caused by: |Exception in thread \S++ )?"""
-    r"[\w.$]{0,200}(?:Error|Exception)(?::|$)"
+    r"""\s++(?:at \D.*(?:\)|:\d+|:line \d+)$|File "|\.\.\. \d|[~^]++$)|    (?:[\w. =]++\(|return |raise |await )"""
+    r"|Traceback \(|(?:Caused by: |Exception in thread \S++ )?[\w.$]{0,200}(?:Error|Exception)(?::|$)"
 )
 """Matches a frame or the head of a stack trace in Java, Python, JavaScript or .NET."""
 
@@ -107,11 +107,16 @@ def build_events_table(entries: Iterable[Entry], layout: FieldLayout, file: int,
         records = [record for _, record in batch if isinstance(record, dict)]
         lines = [line for line, record in batch if isinstance(record, dict)]
         rows = normalise_table(_tabulate(records, layout), lines, file, default, layout)
-        skipped = [(line, one) for line, one in batch if isinstance(one, Skipped)]
+        skipped = [(line, one) for line, one in batch if isinstance(one, Skipped) and not _is_mere_trace(one)]
         unread: list[Entry] = [(lines[row], records[row]) for row in find_unread_rows(rows, layout)]
         parts += [rows, _build_skipped_rows(skipped, file, default)] if skipped else [rows]
         parts += build_suspect_rows([*unread, *skipped], layout, file, default)
     return pa.concat_tables(parts)
+
+
+def _is_mere_trace(line: Skipped) -> bool:
+    """Return whether a line is a part of a stack trace that tells nothing, and so does not count as unread."""
+    return bool(STACK_TRACE.match(line.text)) and (line.text[0].isspace() or not line.may_report_failure)
 
 
 def find_unread_rows(events: pa.Table, layout: FieldLayout) -> list[int]:
