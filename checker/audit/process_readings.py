@@ -44,6 +44,7 @@ from .trials import MISFITS, Events, Trial
 MAX_JOININGS = 16
 MAX_CANDIDATES = 256
 """With more readings, or more processes that may be joined, none is tried, and the user is asked."""
+MIN_STEM_LENGTH = 3
 SAMPLED_IDS = 64
 """An outline has so many of the lowest hashes of its ids (a bottom-k sketch), whatever blocks its events are in."""
 QUESTION = "the answer depends on which processes are one; choose a command below, or give --process NAME=A,B"
@@ -94,6 +95,17 @@ def list_processes(events: Events) -> dict[str, str]:
         for row in rows
         if row["process"]
     }
+
+
+def _join_renamed(services: Mapping[str, str]) -> dict[str, str]:
+    """Give each process the shortest service with which its own begins: `mail-new` may have replaced `mail`."""
+    known = set(services.values())
+
+    def find_stem(service: str) -> str:
+        stems = (service[:length] for length in range(MIN_STEM_LENGTH, len(service)))
+        return next((stem for stem in stems if stem in known), service)
+
+    return {name: find_stem(service) for name, service in services.items()}
 
 
 def _list_names(table: pa.Table) -> pa.Table:
@@ -255,7 +267,7 @@ def compare_processes(trial: Trial, outcome: AuditOutcome | None, files: Files) 
     """Return the choice if joining processes may undo a "holds". `outcome` is that of the `trial`, if it is known."""
     if trial.options.rules.keeps_processes:
         return None
-    services = list_processes(trial.events)
+    services = _join_renamed(list_processes(trial.events))
     has_replicas = len(set(services.values())) < len(services)
     may_hide_replicas = trial.options.rules.key and (outcome is None or outcome.totals["processes"])
     if len(services) < 3 or not (has_replicas or may_hide_replicas or len(files.guessed) > 1):

@@ -278,7 +278,7 @@ def disguise(rng, rows, late):
         rng.choice(RENAMED.get(name, [None])),
         name == "service" and rng.random() < 0.7,
     )
-    process = rng.choice(["mail-2", "mail-x7k2p", "postman"])
+    process = rng.choice(["mail-2", "mail-x7k2p", "mailer"])
     if rng.random() < 0.7:
         rows[late] |= {"op": rng.choice(["replayed", "late"])} if "op" in rows[late] else {"msg": rng.choice(WORDINGS)}
     for row in rows[rng.randrange(max(1, late - 3), late + 1) :] if name else ():
