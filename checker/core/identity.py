@@ -146,7 +146,7 @@ def freeze_snapshot(value: Any) -> Hashable:
 
 
 def remember_form(snapshot: Any, form: Hashable) -> None:
-    """Tell `freeze` the form of a new state or packet that no model can reach, and that is about to be interned."""
+    """Tell `freeze` the form of a new state or packet that no model can reach, and that is about to be compared."""
     if len(_recent_forms) >= MAX_RECENT_FORMS:
         _recent_forms.clear()
     _recent_forms[id(snapshot)] = form, snapshot

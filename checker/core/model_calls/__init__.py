@@ -20,7 +20,7 @@ from __future__ import annotations
 import inspect
 import math
 import traceback
-from collections.abc import Callable, Hashable, Iterator, Sized
+from collections.abc import Callable, Collection, Hashable, Iterator, Sized
 from contextlib import contextmanager
 from dataclasses import replace
 from itertools import islice
@@ -44,6 +44,7 @@ from ..loading.user_code import format_exception, raise_if_stop
 from ..model_hooks import find_hooks
 from ..protocols import MAX_CUT_PACKETS, AtomicDelivery, OptionalStep, atomic, is_crash_notice
 from ..result import LabelCount
+from .code_analysis.key_layouts import StoredState
 from .code_analysis.order_probes import OTHER_ORDER, seen
 from .code_analysis.reachable import NotAnalysable
 from .code_analysis.single_calls import SingleCaller, VariableChanged, remove_patch
@@ -301,13 +302,15 @@ class ModelCalls(RepeatedCalls):
     def is_mutable(self, value: bool) -> None:
         self._pure.is_mutable = value
 
-    def expect_argument(self, state: State) -> None:
-        """Announce that `state`, which the last call returned, will be passed to later calls.
+    @property
+    def takes_stored_states(self) -> bool:
+        """Whether a call may get a `StoredState` in place of its state, and gains by that."""
+        return self._pure.is_mutable and not self._checked_until and self.identity is None
 
-        This only saves time: the way to copy the state is cached, so that it need not be inspected again.
-        """
-        if self._single:
-            self._single.expect_argument(state)
+    @property
+    def variables(self) -> Collection[int]:
+        """The addresses of the model's globals and other variables, which states share instead of copying them."""
+        return self._pure.variables
 
     def forget_marks(self) -> None:
         """Reset the label coverage counts."""
@@ -364,7 +367,7 @@ class ModelCalls(RepeatedCalls):
                 if isinstance(error, VariableChanged):  # the analysis that allowed single calls has assumed otherwise
                     self._checked_until, self.repetition_reason = math.inf, CHANGES_VARIABLE
                 elif isinstance(error, CallStopped):
-                    self._record_stop(method, arguments, error)
+                    self._record_stop(method, self._load(method, arguments), error)
                 return cast(Validated, self._check_in_full(method, validate, arguments))
             finally:
                 if Jobs.has_ended:  # this is work on a result, and no end of a job follows
@@ -394,6 +397,8 @@ class ModelCalls(RepeatedCalls):
         """
         uses_set_order, uses_addresses = single.may_depend_on_sets(), single.may_depend_on_addresses()
         must_test_dicts = bool(self._fills_dict_from_set) and single.may_depend_on_dicts()
+        if uses_set_order or uses_addresses or must_test_dicts:
+            arguments = self._load(method, arguments)
         if uses_set_order and any(self._find_traits(value).has_sets for value in arguments):
             result = self._test_set_orders(Call(method, validate, arguments, result))
             must_test_dicts = bool(self._fills_dict_from_set)
@@ -406,6 +411,7 @@ class ModelCalls(RepeatedCalls):
     def _check_in_full(self, method: str, validate: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
         """Call the model again, to detect nondeterminism, changed arguments, hidden state and a use of set order."""
         remove_patch()  # single calls run instrumented code; a full check runs the model's own
+        arguments = self._load(method, arguments)
         if self._hidden_state is None and not self._is_built_in:
             self._hidden_state = HiddenStateDetector(self.model, self._start_all, self._is_repeatable)
         # Save what the call must not change.
@@ -447,6 +453,15 @@ class ModelCalls(RepeatedCalls):
             self._begin_single_calls()
         self._marks[:] = marks
         return result
+
+    def _load(self, method: str, arguments: tuple[Any, ...]) -> tuple[Any, ...]:
+        """Return the arguments of a call with a snapshot in place of a `StoredState`."""
+        if type(arguments[0]) is not StoredState:
+            return arguments
+        try:
+            return arguments[0].load(), *arguments[1:]
+        except Exception as error:  # building an object may run its class's code, as copying it does
+            raise self._error_from_exception(method, error) from error
 
     def _begin_single_calls(self) -> None:
         """Analyse the code of a user's model. Unless that shows repetitions to be needless, keep checking in full."""

@@ -124,14 +124,14 @@ class ContractChecker:
                 raise self._error(f"{method} transmits {_describe(packet)}: give Packets and Signals")
             if packet.sender != me or packet.to not in range(1, self.bounds.processes + 1):
                 raise self._error(f"{method} transmits from {packet.sender!r} to {packet.to!r}: the sender is {me}")
-            self._check_has_message(method, packet)
             if isinstance(packet, Packet) and not isinstance(packet.message, Message):
+                self._check_has_message(method, packet)
                 raise self._error(
                     f"{method} transmits a Packet whose message is {_describe(packet.message)}: give one Message; "
                     "for a batch, write Signal(sender, to, messages)"
                 )
         for message in step.delivered:
-            if not isinstance(message, Message) or not self._may_deliver(message, me):
+            if not isinstance(message, Message) or not (me in message.dests or self._may_mistake(message, me)):
                 raise self._error(f"{method} delivers {_describe(message)}, which is not a message addressed to {me}")
 
     def _check_has_message(self, method: str, packet: Any) -> None:
@@ -143,10 +143,10 @@ class ContractChecker:
                 f"Signal(sender, to, control), receive it in {SIGNAL_METHOD}{last_step}"
             )
 
-    def _may_deliver(self, message: Message, me: int) -> bool:
-        """Return whether process `me` may deliver `message`: as a destination or, with restarts, as its sender, which
-        may mistake an old message of its own. The property Integrity reports the second case."""
-        return me in message.dests or (message.sender == me and self.bounds.restarts > 0)
+    def _may_mistake(self, message: Message, me: int) -> bool:
+        """Return whether process `me` may deliver a message that is not addressed to it: after a restart, the sender
+        may mistake an old message of its own. The property Integrity reports that."""
+        return message.sender == me and self.bounds.restarts > 0
 
     def _check_direct_packets(self, packets: Any, message: Message) -> None:
         """Check that a direct model sends `message` unchanged, in exactly one packet to each destination."""

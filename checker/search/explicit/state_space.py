@@ -120,6 +120,7 @@ class StateSpace(Storage):
             events=np.zeros(0, np.int64),
             delivers_stored=np.zeros(1, np.int64),
         )
+        self._messages: dict[tuple[int, ...], Message] = {}  # cache of `_build_message`
         self._survivors: dict[int, int] = {CRASHED_ID: CRASHED_ID}  # cache of `_find_survivor`
         super().__init__(self.processes, self.words)
 
@@ -328,7 +329,7 @@ class StateSpace(Storage):
         # An error is stored in place of a result, and counts only if a search takes that step.
         if kind == RECEIVE:
             states, copies = requests.T.tolist()
-            for state, packet in zip(model.states.values_of(states), model.copies.values_of(copies), strict=True):
+            for state, packet in zip(model.get_arguments(states), model.copies.values_of(copies), strict=True):
                 if interrupted():
                     return None
                 try:
@@ -353,7 +354,7 @@ class StateSpace(Storage):
     def _store_internal_steps(self, model: int, owner: int) -> tuple[int, int]:
         """Call the model, and return the index of all its internal steps and that of the forced ones among them."""
         try:
-            steps = self.calls.internal(owner + 1, self.model.states[model]) if model != CRASHED_ID else ()
+            steps = self.calls.internal(owner + 1, self.model.get_argument(model)) if model != CRASHED_ID else ()
         except ModelError as error:
             failure = self.model.store_failure(error)
             return failure, failure
@@ -374,7 +375,7 @@ class StateSpace(Storage):
 
         The process counts its messages from its last restart, before which it had sent `earlier` ones.
         """
-        steps = self.calls.send(self.model.states[model], self._build_message(owner, number, choice, earlier))
+        steps = self.calls.send(self.model.get_argument(model), self._build_message(owner, number, choice, earlier))
         if self._orders_by_events and self.rules.takes_own and any(p.to == p.sender for s in steps for p in s.packets):
             raise UsageError(
                 "--self at-send: the order of deliveries cannot be checked for a semantic model whose own copy waits; "
@@ -383,7 +384,12 @@ class StateSpace(Storage):
         return steps
 
     def _build_message(self, owner: int, number: int, choice: int, earlier: int) -> Message:
-        return self.calls.build_message(owner + 1, number, self.sets[self.choices[owner, choice]], earlier)
+        """Return the argument of `send`. Equal ones are one object, for the caches, unless the model could tell."""
+        key = owner, number, choice, earlier
+        if self.calls.identity or (message := self._messages.get(key)) is None:
+            dests = self.sets[self.choices[owner, choice]]
+            message = self._messages[key] = self.calls.build_message(owner + 1, number, dests, earlier)
+        return message
 
     def _prefetch(self, wanted: Callable[[], list[tuple[Any, Any]]], interrupted: Interrupted) -> None:
         """If the model is an external program, send it the `wanted` (state, input) pairs in one batch."""

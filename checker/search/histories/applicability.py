@@ -23,6 +23,7 @@ from ..explicit.checks.property_monitors import Properties
 from ..explicit.state_space import StateSpace
 from ..explicit.steps.abstraction_levels import FULL, LIGHT
 from ..explicit.steps.causal_pasts import MULTI_DEPENDENCY
+from ..explicit.storage.value_tables import ValueTable
 from .symmetry import MAX_PROCESSES
 
 MIN_CHOICES = 10**6
@@ -140,14 +141,14 @@ class MergingSpace(StateSpace):
     """A state space in which one step depends on all events that lead to the same state and packets."""
 
     def _receive(self, state: State, packet: Packet | Signal) -> Sequence[Step]:
-        return _merge_steps(self.calls, super()._receive(state, packet))
+        return _merge_steps(self.model.states, super()._receive(state, packet))
 
     def run_model_send(self, model: int, owner: int, number: int, choice: int, earlier: int) -> Sequence[Step]:
         """Return the model's send steps, merged."""
-        return _merge_steps(self.calls, super().run_model_send(model, owner, number, choice, earlier))
+        return _merge_steps(self.model.states, super().run_model_send(model, owner, number, choice, earlier))
 
 
-def _merge_steps(calls: ModelCalls, steps: Sequence[Step]) -> Sequence[Step]:
+def _merge_steps(states: ValueTable[State], steps: Sequence[Step]) -> Sequence[Step]:
     """Merge steps that differ only in `depends_on` into one step, whose `depends_on` is a bit mask of those events.
 
     The bit MULTI_DEPENDENCY marks it as a mask. If an event's number does not fit below that bit, nothing is merged.
@@ -158,7 +159,7 @@ def _merge_steps(calls: ModelCalls, steps: Sequence[Step]) -> Sequence[Step]:
     for step in steps:
         if step.depends_on is None or step.depends_on >= MULTI_DEPENDENCY.bit_length() - 1:
             return steps
-        key = calls.freeze_state(step.state), freeze(step.packets), freeze(step.delivered), step.name
+        key = states.key_of(step.state), freeze(step.packets), freeze(step.delivered), step.name
         outcome, mask = masks.get(key, (step, MULTI_DEPENDENCY))
         masks[key] = outcome, mask | 1 << step.depends_on
     return [outcome._replace(depends_on=mask) for outcome, mask in masks.values()]

@@ -9,6 +9,7 @@ model then get full checks. So do all calls with PRECEDE_FULL_CHECKS=1, which le
 - `effects` decides what that code may change, and `order_free_loops` which loops hide the order of their items.
 - `probe_insertion` compiles the code again with `order_probes`.
 - `layouts` generates code that copies the model's states, and computes their forms, the keys that `freeze` gives.
+  `key_layouts` does the same for a search, which stores only the value keys of its states.
 - `single_calls` uses all of these to make a call.
 
 An *order probe* returns its argument, and records in `seen.bits` if that is a set whose order is about to be used. A

@@ -21,8 +21,10 @@ it holds one object twice, or a global of the model. A `pinned` one, which is ch
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Hashable, Iterable
+from functools import lru_cache
 from itertools import count
 from operator import is_
+from types import CodeType
 from typing import Any, NamedTuple
 
 from ...identity import ATOMIC_TYPES, freeze, pinned, shape_of
@@ -30,6 +32,9 @@ from .layout_trees import Node, NoTree, Tree, extend_tree, has_mutable_node, is_
 
 MAX_LINES = 30_000
 """The most code that is compiled for one model, in about a second. Other values then use the general functions."""
+
+ROOT = "value"
+"""The variable of the whole value."""
 
 Lines = list[str]
 
@@ -47,11 +52,12 @@ class Layout(NamedTuple):
 class Layouts:
     """The layouts of one model's values: one for each class of states or packets, which is rewritten as it grows."""
 
-    def __init__(self, variables: Collection[int]) -> None:
+    def __init__(self, variables: Collection[int], new_generator: Callable[[], Generator] | None = None) -> None:
         """`variables` are the addresses of the objects that must not be copied."""
+        self._new_generator = new_generator or Generator
         self._variables = frozenset(variables)
         self._tree: Tree = {}
-        self._by_class: dict[type, Layout] = {}
+        self.by_class: dict[type, Layout] = {}
         self._outdated: set[type] = set()
         """The classes whose nodes may have changed since their layouts were written."""
         self._lines_left = MAX_LINES
@@ -61,7 +67,7 @@ class Layouts:
         mutables: list[Any] = []
         in_leaves: list[Any] = []
         try:
-            layout = self._by_class[type(value)]
+            layout = self.by_class[type(value)]
             form = layout.form(value, mutables, in_leaves)
         except (KeyError, ValueError, RecursionError):
             in_leaves.append(value)
@@ -86,12 +92,12 @@ class Layouts:
         if kind not in self._outdated or kind not in self._tree:
             return False
         self._outdated.remove(kind)
-        self._by_class[kind], size = _Generator().write_layout({kind: self._tree[kind]})
+        self.by_class[kind], size = self._new_generator().write_layout({kind: self._tree[kind]})
         self._lines_left -= size
         return True
 
 
-class _Generator:
+class Generator:
     """Writes the two functions for a tree. The `_write` methods return the statements for the variable `name`."""
 
     def __init__(self) -> None:
@@ -102,14 +108,18 @@ class _Generator:
 
     def write_layout(self, tree: Tree) -> tuple[Layout, int]:
         """Return the layout, and the number of its lines."""
+        form, copy = self._write_bodies(tree, ROOT)
         lines = [
-            "def form(value, mutables, in_leaves):",
-            *_indent([*self._write_form(tree, "value"), "return value"]),
-            "def copy(value):",
-            *_indent([*self._write_copy(tree, "value"), "return value"]),
+            f"def form({ROOT}, mutables, in_leaves):",
+            *indent([*form, f"return {ROOT}"]),
+            f"def copy({ROOT}):",
+            *indent([*copy, f"return {ROOT}"]),
         ]
-        exec("\n".join(lines), self._globals)
+        exec(_compile("\n".join(lines)), self._globals)
         return Layout(self._globals["form"], self._globals["copy"]), len(lines)
+
+    def _write_bodies(self, tree: Tree, name: str) -> tuple[Lines, Lines]:
+        return self._write_form(tree, name), self._write_copy(tree, name)
 
     def _constant(self, value: Any) -> str:
         """Make `value` a global of the generated code, and return its name there."""
@@ -119,37 +129,32 @@ class _Generator:
     def _write_form(self, tree: Tree, name: str) -> Lines:
         cases = {}
         for kind, node in tree.items():
-            write = self._write_repeated_form if node.is_repeated else self._write_fixed_form
+            lines, parts = self._write_parts(kind, node, name, self._write_form)
+            shape = [] if kind is tuple else [self._constant(shape_of(kind))]
+            lines.append(f"{name} = ({join(shape + parts)})")
+            if kind is set:  # it may have identical items that are not equal, such as NaNs
+                lines.append(f"if len({name}[1]) < len({name}_forms): raise ValueError")
             record = [f"mutables.append({name})"] if is_mutable(kind) else []
-            cases[f"type({name}) is {self._constant(kind)}"] = record + write(kind, node, name)
+            cases[f"type({name}) is {self._constant(kind)}"] = record + lines
         # Most leaves are counters, and `is` tells that faster than a set does.
         cases[f"type({name}) is not int and type({name}) not in atomic"] = [f"{name} = freeze({name}, in_leaves)"]
-        return _write_cases(cases)
+        return write_cases(cases)
 
-    def _write_fixed_form(self, kind: type, node: Node, name: str) -> Lines:
-        parts = [next(self._names) for _ in node.parts]
-        lines, head = [self._unpack(kind, node, name, parts)], self._list_shape(kind)
-        if node.attributes is not None:
-            lines.insert(0, f"if (*{name}.__dict__,) != {node.attributes!r}: raise ValueError")
-            head.append(repr("\0".join(node.attributes)))
-        for tree, part in zip(node.parts, parts, strict=True):
-            lines += self._write_form(tree, part)
-        return [*lines, f"{name} = ({_join(head + parts)})"]
-
-    def _write_repeated_form(self, kind: type, node: Node, name: str) -> Lines:
+    def _write_parts(
+        self, kind: type, node: Node, name: str, write: Callable[[Tree, str], Lines]
+    ) -> tuple[Lines, list[str]]:
+        """Take a value apart, and convert each part as `write` says. Also return the expressions for the results."""
         parts, forms = [next(self._names) for _ in node.parts], f"{name}_forms"
-        body = []
-        for tree, part in zip(node.parts, parts, strict=True):
-            body += [*self._write_form(tree, part), f"{forms}.append({part})"]
-        loop = [f"for {', '.join(parts)} in {self._split(kind, name)}:", *_indent(body)]
-        if kind is not set:
-            return [f"{forms} = [{_join(self._list_shape(kind))}]", *loop, f"{name} = tuple({forms})"]
-        return [
-            f"{forms} = []",
-            *loop,
-            f"{name} = ({self._constant(shape_of(set))}, frozenset({forms}))",
-            f"if len({name}[1]) < len({forms}): raise ValueError",  # identical items that are not equal, such as NaNs
-        ]
+        body = [line for tree, part in zip(node.parts, parts, strict=True) for line in write(tree, part)]
+        if node.is_repeated:
+            body += [f"{forms}.append({part})" for part in parts]
+            lines = [f"{forms} = []", f"for {', '.join(parts)} in {self._split(kind, name)}:", *indent(body)]
+            return lines, [f"frozenset({forms})" if kind is set else f"*{forms}"]
+        lines = [self._unpack(kind, node, name, parts), *body]
+        if node.attributes is None:
+            return lines, parts
+        test = f"if (*{name}.__dict__,) != {node.attributes!r}: raise ValueError"
+        return [test, *lines], [repr("\0".join(node.attributes)), *parts]
 
     def _write_copy(self, tree: Tree, name: str) -> Lines:
         cases = {}
@@ -159,7 +164,7 @@ class _Generator:
             elif has_mutable_node({kind: node}):
                 write = self._write_repeated_copy if node.is_repeated else self._write_fixed_copy
                 cases[f"type({name}) is {self._constant(kind)}"] = write(kind, node, name)
-        return _write_cases(cases)
+        return write_cases(cases)
 
     def _write_fixed_copy(self, kind: type, node: Node, name: str) -> Lines:
         parts = [next(self._names) for _ in node.parts]
@@ -169,16 +174,19 @@ class _Generator:
                 lines.append(f"{part}_before = {part}")
                 changes.append(f"{part} is not {part}_before")
             lines += copying
+        building = self._write_building(kind, node, name, parts)
+        # An immutable value stays the same object, which a model can tell by `is`.
+        return lines + (building if is_mutable(kind) else write_cases({" or ".join(changes): building}))
+
+    def _write_building(self, kind: type, node: Node, name: str, parts: list[str]) -> Lines:
+        """Build a new value of a fixed size from the variables `parts`."""
         if node.attributes is not None:
             assignments = (f"{name}.{key} = {part}" for key, part in zip(node.attributes, parts, strict=True))
-            building = [f"{name} = new({self._constant(kind)})", *assignments]
-        elif kind is dict:
+            return [f"{name} = new({self._constant(kind)})", *assignments]
+        if kind is dict:
             pairs = (f"{key}: {value}" for key, value in zip(parts[::2], parts[1::2], strict=True))
-            building = [f"{name} = {{{_join(pairs)}}}"]
-        else:
-            building = [f"{name} = {self._build(kind, f'[{_join(parts)}]')}"]
-        # An immutable value stays the same object, which a model can tell by `is`.
-        return lines + (building if is_mutable(kind) else _write_cases({" or ".join(changes): building}))
+            return [f"{name} = {{{join(pairs)}}}"]
+        return [f"{name} = {self._build(kind, f'[{join(parts)}]')}"]
 
     def _write_repeated_copy(self, kind: type, node: Node, name: str) -> Lines:
         item, copies, items = next(self._names), f"{name}_copies", f"{name}_items"
@@ -188,17 +196,13 @@ class _Generator:
             return [
                 f"{copies} = {{}}",
                 f"for {item}_key, {item} in {name}.items():",
-                *_indent(body),
+                *indent(body),
                 f"{name} = {copies}",
             ]
         lines = [f"{copies}, {items} = [], {self._split(kind, name)}", f"for {item} in {items}:"]
-        lines += _indent([*copying, f"{copies}.append({item})"])
+        lines += indent([*copying, f"{copies}.append({item})"])
         building = f"{name} = {self._build(kind, copies)}"
         return [*lines, building if is_mutable(kind) else f"if not all(map(is_, {copies}, {items})): {building}"]
-
-    def _list_shape(self, kind: type) -> list[str]:
-        """Return the expressions with which a form begins."""
-        return [] if kind is tuple else [self._constant(shape_of(kind))]
 
     def _split(self, kind: type, name: str) -> str:
         """Return the expression for the parts of a value; for a dict, its pairs."""
@@ -211,10 +215,10 @@ class _Generator:
     def _unpack(self, kind: type, node: Node, name: str, parts: list[str]) -> str:
         """Return the statement that assigns the parts of a value to the variables `parts`."""
         if node.attributes is not None:
-            return f"[{_join(parts)}] = ({_join(f'{name}.{attribute}' for attribute in node.attributes)})"
+            return f"[{join(parts)}] = ({join(f'{name}.{attribute}' for attribute in node.attributes)})"
         if kind is dict:
             parts = [f"({key}, {value})" for key, value in zip(parts[::2], parts[1::2], strict=True)]
-        return f"[{_join(parts)}] = {self._split(kind, name)}"
+        return f"[{join(parts)}] = {self._split(kind, name)}"
 
     def _build(self, kind: type, parts: str) -> str:
         """Return the expression for a new value. `parts` is one for the list of its parts."""
@@ -225,17 +229,25 @@ class _Generator:
         return f"{self._constant(shape_of(kind))}.build({parts})"
 
 
-def _write_cases(cases: dict[str, Lines]) -> Lines:
+@lru_cache(64)
+def _compile(source: str) -> CodeType:
+    """Compile a layout. The searches of one check mostly write the same ones."""
+    return compile(source, "<string>", "exec")
+
+
+def write_cases(cases: dict[str, Lines]) -> Lines:
     """Return an `if` statement with these conditions and their bodies."""
     lines: Lines = []
     for condition, body in cases.items():
-        lines += [f"{'elif' if lines else 'if'} {condition}:", *_indent(body)]
+        lines += [f"{'elif' if lines else 'if'} {condition}:", *indent(body)]
     return lines
 
 
-def _indent(lines: Lines) -> Lines:
+def indent(lines: Lines) -> Lines:
+    """Return the lines as the body of a statement."""
     return [f" {line}" for line in lines]
 
 
-def _join(expressions: Iterable[str]) -> str:
+def join(expressions: Iterable[str]) -> str:
+    """Return the items of a tuple, list or dict."""
     return "".join(f"{expression}, " for expression in expressions)

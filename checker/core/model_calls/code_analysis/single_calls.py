@@ -26,11 +26,13 @@ from ...code.bytecode import original_code, restore_code
 from ...identity import clear_form_cache, count_changeable, freeze, remember_form, shape_of
 from ...loading.prints import hold_back_prints
 from ...shapes import Shape, held_code
+from ...value_keys import NOT_DECODED
 from ..hidden_state import cache_table
 from ..set_order import MAX_CACHED
 from ..snapshots import STEP_METHODS, PureModel
 from ..values import copy_value, is_plain
 from .effects import Effects
+from .key_layouts import KeyLayouts, StoredState
 from .layouts import Layouts
 from .order_probes import ADDRESS, LOOSE_MADE, OTHER_ORDER, SET_ORDER, ordered, seen
 from .probe_insertion import compile_with_probes
@@ -139,8 +141,8 @@ class SingleCaller:
         """Recent arguments that need no copy, by address. Holding a value keeps its address taken."""
         self._copiers: dict[int, tuple[Callable[[Any], Any], Any]] = {}
         """(function that copies it, value) for the other recent arguments, by address."""
-        self._last_snapshot: tuple[Callable[[Any], Any], Any] = copy_value, None
-        """The same for the latest snapshot that has a layout."""
+        self._key_layouts: KeyLayouts | None = None
+        """Those of the running call, if it has a stored state."""
 
     def _save_variables(self, reachable: ReachableObjects, may_change: bool, assigns_attributes: bool) -> None:
         """Choose the variables to compare after each call (`_live`), and keep copies of them (`_saved`)."""
@@ -160,11 +162,19 @@ class SingleCaller:
         if Patch.applied is not self._patch:
             self._patch.apply()
         seen.bits = seen.bits_if_left_early = 0
-        # Copy the arguments, unless all are known to be immutable. `joint` takes one tuple of all states.
-        for value in arguments:
-            if id(value) not in self._immutable and type(value) is not Message:
-                arguments = (self._copy_each(*arguments),) if method == "joint" else self._copy_each(arguments)
-                break
+        self._key_layouts = None
+        if type(arguments[0]) is StoredState:
+            stored = arguments[0]
+            self._key_layouts = layouts = stored.layouts
+            state = layouts.build(stored.key) if stored.snapshot is NOT_DECODED else self._copy(stored.snapshot)
+            arguments = (state, self._copy(arguments[1])) if len(arguments) > 1 else (state,)
+        elif method == "joint":  # it takes one tuple of all states
+            arguments = (tuple(map(self._copy, *arguments)),)
+        else:
+            for value in arguments:  # copy them, unless all are known to be immutable
+                if id(value) not in self._immutable and type(value) is not Message:
+                    arguments = tuple(map(self._copy, arguments))
+                    break
         if self._prints:
             with hold_back_prints(method):
                 result = self._snapshot_result(method, getattr(self._model, method)(*arguments))
@@ -206,20 +216,16 @@ class SingleCaller:
         """Return whether the last call may have used the address or the identity of an object."""
         return bool(seen.bits & ADDRESS)
 
-    def _copy_each(self, values: tuple[Any, ...]) -> tuple[Any, ...]:
-        copies = []
-        for value in values:
-            if entry := self._copiers.get(id(value)):
-                copier, _ = entry
-                value = copier(value)
-            elif id(value) not in self._immutable and type(value) is not Message:
-                value = self._copy_new(value)
-            copies.append(value)
-        return tuple(copies)
+    def _copy(self, value: Any) -> Any:
+        if entry := self._copiers.get(id(value)):
+            return entry[0](value)
+        return value if type(value) is Message or id(value) in self._immutable else self._copy_new(value)
 
     def _copy_new(self, value: Any) -> Any:
         """Classify an argument, and return its copy. It may come from another process, so it is always inspected."""
-        self._limit_caches()
+        if len(self._immutable) + len(self._copiers) >= MAX_CACHED:
+            self._immutable.clear()
+            self._copiers.clear()
         match = self._layouts.match(value) if self._pure.is_mutable else None
         if match is None and (is_plain(value) or not count_changeable(value).mutable):
             self._immutable[id(value)] = value
@@ -231,17 +237,6 @@ class SingleCaller:
             copier = layout.copy
         self._copiers[id(value)] = copier, value
         return copier(value)
-
-    def expect_argument(self, value: Any) -> None:
-        """If `value` is the latest snapshot, remember how to copy it. That saves its inspection as an argument."""
-        if value is self._last_snapshot[1]:
-            self._limit_caches()
-            self._copiers[id(value)] = self._last_snapshot
-
-    def _limit_caches(self) -> None:
-        if len(self._immutable) + len(self._copiers) >= MAX_CACHED:
-            self._immutable.clear()
-            self._copiers.clear()
 
     def _snapshot_result(self, method: str, result: Any) -> Any:
         """Like `PureModel.snapshot_result`, with a shortcut for a single immutable step."""
@@ -285,15 +280,17 @@ class SingleCaller:
         return _new_tuple(Step, (self._snapshot(method, state, "state", is_only), packets, delivered, depends_on, name))
 
     def _snapshot(self, method: str, value: Any, name: str, is_unreachable: bool = False) -> Any:
-        """Return a snapshot of a state or packet, and tell `freeze` its form. An unreachable value needs no copy."""
-        if (match := self._layouts.match(value)) is None:
-            return value if is_plain(value) else self._pure.snapshot(method, value, name)
-        self._pure.is_mutable = True
-        layout, form = match
-        snapshot = value if is_unreachable else layout.copy(value)
-        remember_form(snapshot, form)
-        self._last_snapshot = layout.copy, snapshot
-        return snapshot
+        """Return a snapshot of a state or packet, and record its key or form. An unreachable value needs no copy."""
+        if self._key_layouts:
+            if (snapshot := self._key_layouts.snapshot(value, is_unreachable)) is not None:
+                return snapshot
+        elif match := self._layouts.match(value):
+            self._pure.is_mutable = True
+            layout, form = match
+            snapshot = value if is_unreachable else layout.copy(value)
+            remember_form(snapshot, form)
+            return snapshot
+        return value if is_plain(value) else self._pure.snapshot(method, value, name)
 
 
 def _require_no_assignable_constants(value_classes: list[type]) -> None:

@@ -14,7 +14,7 @@ A result takes one of two ways:
 from __future__ import annotations
 
 from array import array
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from copy import copy as shallow_copy
 from dataclasses import dataclass, field
 from functools import partial
@@ -27,6 +27,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.identity import freeze
 from precede.checker.core.incarnations import tag_of
 from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.model_calls.code_analysis.key_layouts import KeyLayouts
 from precede.checker.core.protocols import AtomicDelivery, OptionalStep, messages_in
 from precede.checker.core.value_keys import KeyCodec
 from precede.checker.support.errors import ImpureModel, ModelError, PropertyError
@@ -101,6 +102,7 @@ class ResultStore:
         """
         self.calls = calls
         self.codec = KeyCodec()
+        self._layouts = KeyLayouts(self.codec, calls.variables)
         self.check_facts = judge_facts
         self.forwards = calls.forwards
         """Whether the model passes on or delivers messages that it finds in a packet's control information."""
@@ -111,7 +113,7 @@ class ResultStore:
         self.failure: ModelError | PropertyError | None = None
         """The latest exception that was deferred."""
         self._set_numbers = {dests: number for number, dests in enumerate(sets)}
-        self._start_tables([CRASHED_KEY], [], keeps_values=True)
+        self._start_tables([CRASHED_KEY], [])
 
         self.answers = new_table(CallResults, rows=(RESULT_COLUMNS,))
         self.copied = new_table(Pool)  # the copies that the steps transmit
@@ -125,21 +127,28 @@ class ResultStore:
         self.max_named = 0  # the most messages in one copy
         self.facts = FactStore(bounds, words)
 
-    def _start_tables(self, states: Sequence[Any], copies: Sequence[Any], keeps_values: bool) -> None:
+    def _start_tables(self, states: Sequence[Any], copies: Sequence[Any]) -> None:
         """Begin with no results, and with the states and copies that have these keys."""
         encode = _key_of_program_value if self.calls.program else self.codec.encode
         identity = self.calls.identity  # its keys cannot be decoded either, so such a model has no workers
         state_key, copy_key = (identity.freeze_state, identity.freeze_packet) if identity else (encode, encode)
-        self.states: ValueTable[State] = ValueTable(state_key, self.codec, states, keeps_values)
-        self.states.on_kept = self.calls.expect_argument
-        self.copies: ValueTable[Packet | Signal] = ValueTable(copy_key, self.codec, copies, keeps_values)
-        self.messages: ValueTable[Message] = ValueTable(encode, self.codec, (), keeps_values)
+        self.states: ValueTable[State] = ValueTable(state_key, self._layouts, states)
+        self.copies: ValueTable[Packet | Signal] = ValueTable(copy_key, self._layouts, copies)
+        self.messages: ValueTable[Message] = ValueTable(encode, self._layouts, ())
         self.max_alternatives = self.max_delivered = self.max_transmitted = 1
         self._pending = PendingResults()
         self._flushed = Positions(0, 0, 0)  # how much is in the arrays already
         self._number_at_address: dict[int, int] = {}  # by `id` of a message
         self._recent_messages: list[Message] = []
         """The messages of `_number_at_address`. They are kept alive, so that Python does not reuse their addresses."""
+
+    def get_argument(self, state: int) -> State:
+        """Return a model state in the form in which a call takes it fastest. Only `ModelCalls` can use that."""
+        return self.states.get_stored(state) if self.calls.takes_stored_states else self.states[state]
+
+    def get_arguments(self, states: list[int]) -> Iterator[State]:
+        """Like `get_argument`, for many states."""
+        return map(self.states.get_stored, states) if self.calls.takes_stored_states else self.states.values_of(states)
 
     # Storing the result of one call
 
@@ -214,7 +223,7 @@ class ResultStore:
         """Ask the model for the facts of a request of `FactStore.list_missing`, and return them packed."""
         try:
             if copy == NO_COPY:
-                facts = self.calls.facts_of_state(self.states[state])
+                facts = self.calls.facts_of_state(self.get_argument(state))
             else:
                 packet = self.copies[copy]
                 facts = self.calls.facts_of_packet(packet) if isinstance(packet, Packet) else None
@@ -294,7 +303,7 @@ class ResultStore:
     def for_block(self, states: Sequence[Any], copies: Sequence[Any]) -> ResultStore:
         """Return an empty store for one request block of calls on the values with these keys. Never flush it."""
         store = shallow_copy(self)
-        store._start_tables(states, copies, keeps_values=False)
+        store._start_tables(states, copies)
         store.defers_failures = False  # the main process repeats a request block in which a call raises
         return store
 

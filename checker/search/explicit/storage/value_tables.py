@@ -2,7 +2,8 @@
 
 The compiled search works on these numbers. The values may be unhashable, like dicts, so they are compared by their
 value keys: canonical encodings, from which `KeyCodec` can also rebuild them. Worker processes send only keys, so the
-main process numbers most values without ever building them.
+main process numbers most values without ever building them. A mutable state that has a layout is stored only as its
+key, too: each call of the model needs a new one anyway.
 """
 
 from __future__ import annotations
@@ -14,13 +15,11 @@ from typing import Any, TypeVar, overload
 
 import numpy as np
 
-from precede.checker.core.value_keys import KeyCodec
+from precede.checker.core.model_calls.code_analysis.key_layouts import KeyLayouts, StoredState
+from precede.checker.core.value_keys import MUTABLE_MARK, NOT_DECODED
 from .tables import Array
 
 Value = TypeVar("Value")
-
-_NOT_DECODED: Any = object()
-"""Stands for a value of which only the key is stored."""
 
 
 class _Crashed(StrEnum):
@@ -36,14 +35,14 @@ CRASHED_KEY = b""
 class ValueTable(Sequence[Value]):
     """Interned values by number. One that was added as a key is decoded when it is first read."""
 
-    def __init__(self, encode: Callable[[Any], Hashable], codec: KeyCodec, keys: Sequence[Any], keeps: bool) -> None:
-        """The table starts with the values of `keys`. Unless it `keeps` the values, `intern` stores only their keys."""
-        self._encode, self._decode, self._keeps = encode, codec.decode, keeps
+    def __init__(self, encode: Callable[[Any], Hashable], layouts: KeyLayouts, keys: Sequence[Any]) -> None:
+        """The table starts with the values of `keys`."""
+        self._encode, self._layouts, self._recent = encode, layouts, layouts.recent
         self.keys = list(keys)  # by number, like `_values`
-        self._values: list[Any] = [_NOT_DECODED] * len(keys)
+        self._values: list[Any] = [NOT_DECODED] * len(keys)
         self._numbers = {key: number for number, key in enumerate(keys)}
-        self.on_kept: Callable[[Value], None] | None = None
-        """Is called with each new value that `intern` keeps."""
+        self._without_layout: set[int] = set()
+        """The numbers of the mutable states that must be kept and copied, such as those with aliases."""
 
     def __len__(self) -> int:
         return len(self.keys)
@@ -55,23 +54,40 @@ class ValueTable(Sequence[Value]):
     def __getitem__(self, number: Any) -> Any:
         if type(number) is slice:
             return [self[index] for index in range(len(self))[number]]
-        if self._values[number] is _NOT_DECODED:
-            self._decode_value(number)
-        return self._values[number]
+        value = self._values[number]
+        return self._decode(number) if value is NOT_DECODED else value
 
-    def _decode_value(self, number: int) -> None:
+    def _decode(self, number: int) -> Any:
         key = self.keys[number]
-        self._values[number] = CRASHED if key == CRASHED_KEY else self._decode(key)
+        value = CRASHED if key == CRASHED_KEY else self._layouts.codec.decode(key)
+        if not key.startswith(MUTABLE_MARK):  # building such a state from its key is faster than copying it
+            self._values[number] = value
+        return value
+
+    def get_stored(self, number: int) -> StoredState:
+        """Return a state as an argument for `ModelCalls`, which builds it from its key if it can."""
+        key, value = self.keys[number], self._values[number]
+        if not key.startswith(MUTABLE_MARK):
+            value = self[number]
+        elif value is not NOT_DECODED and number not in self._without_layout:  # such as the result of a full check
+            if self._layouts.snapshot(value, is_unreachable=True) is None:
+                self._without_layout.add(number)
+            else:
+                value = self._values[number] = NOT_DECODED
+        return StoredState(key, value, self._layouts)
+
+    def key_of(self, value: Value) -> Hashable:
+        """Return the key of a value."""
+        return recent[0] if (recent := self._recent.get(id(value))) else self._encode(value)
 
     def intern(self, value: Value) -> int:
         """Return the number of a value, adding it if it is new."""
-        key, keys = self._encode(value), self.keys
+        recent, keys = self._recent.get(id(value)), self.keys
+        key = recent[0] if recent else self._encode(value)
         number = self._numbers.setdefault(key, len(keys))
         if number == len(keys):
             keys.append(key)
-            self._values.append(value if self._keeps else _NOT_DECODED)
-            if self._keeps and self.on_kept:
-                self.on_kept(value)
+            self._values.append(NOT_DECODED if recent else value)
         return number
 
     def intern_keys(self, keys: list[Any]) -> Array:
@@ -82,15 +98,13 @@ class ValueTable(Sequence[Value]):
         numbers[new_places] = np.arange(first, first + len(new_keys))
         self._numbers.update(zip(new_keys, count(first)))
         self.keys += new_keys
-        self._values += [_NOT_DECODED] * len(new_keys)
+        self._values += [NOT_DECODED] * len(new_keys)
         return numbers
 
     def values_of(self, numbers: list[int]) -> Iterator[Value]:
         """Return the values with these numbers. Most numbers repeat, so this is faster than reading them one by one."""
-        for number in set(numbers):
-            if self._values[number] is _NOT_DECODED:
-                self._decode_value(number)
-        return map(self._values.__getitem__, numbers)
+        values = {number: self[number] for number in set(numbers)}
+        return map(values.__getitem__, numbers)
 
     def keys_of(self, numbers: Array) -> list[Any]:
         """Return the keys of the values with these numbers."""

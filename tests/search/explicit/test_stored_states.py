@@ -1,0 +1,172 @@
+"""Tests that a search stores a mutable state only as its key, and that this changes no answer and hides no breach."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from precede import check
+from precede.checker.core import model_calls
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.model_calls.code_analysis.key_layouts import KeyLayouts
+from precede.checker.core.model_calls.full_checks import FULL_CHECKS_VARIABLE
+from precede.checker.core.value_keys import NOT_DECODED, KeyCodec
+from precede.checker.search.explicit.storage.value_tables import ValueTable
+from precede.checker.support.errors import ModelError
+from tests.common.support.forced_workers import force_workers
+from tests.core.test_full_checks import LATE_MISTAKES
+from tests.core.test_single_calls import after_early_calls
+
+MODELS = '''
+from dataclasses import dataclass
+from precede.models import Model, Packet, Step
+
+NOTHING = []
+
+@dataclass
+class Site:
+    clock: list
+    held: list
+    extra: object = 0
+
+class Plain(Model):
+    """Broadcast with vector clocks and a buffer. The subclasses keep something more, from the second packet on."""
+    direct, load = False, "broadcast"
+
+    def start(self, me, processes):
+        return Site([0] * processes, [])
+
+    def send(self, site, message):
+        stamp = list(site.clock)
+        site.clock[message.sender - 1] += 1
+        return Step(site, [Packet(message.sender, d, message, stamp) for d in message.dests])
+
+    def receive(self, site, packet):
+        site.held.append(packet)
+        delivered = []
+        while due := [p for p in site.held if all(a <= b for a, b in zip(p.control, site.clock))]:  # R1
+            site.held.remove(due[0])
+            site.clock[due[0].sender - 1] += 1  # R2
+            delivered.append(due[0].message)
+        if sum(site.clock) + len(site.held) > 1:
+            site.extra = self.update(site, packet)
+        return Step(site, delivered=delivered)
+
+    def update(self, site, packet):
+        return 0
+
+class Aliases(Plain):
+    def update(self, site, packet):
+        if site.extra:
+            before = site.clock[0]
+            site.extra[1][0] += 1
+            assert (site.clock[0] != before) == site.extra[0]
+            site.extra[1][0] -= 1
+        return (True, site.clock) if packet.sender == 1 else (False, list(site.clock))
+
+class Numbers(Plain):
+    def update(self, site, packet):
+        return [repr(site.extra and site.extra[1]), (1, True, 1.0)[packet.sender - 1]]
+
+class DictOrder(Plain):
+    def update(self, site, packet):
+        return (site.extra or {}) | {packet.sender: {packet.message}}
+
+class NotANumber(Plain):
+    def update(self, site, packet):
+        assert not site.extra or len(site.extra) == 2
+        return {float("nan"): 0, float("nan"): 0}
+
+class Global(Plain):
+    def update(self, site, packet):
+        assert not site.extra or site.extra[0] is NOTHING
+        return [NOTHING]
+
+class Choices(Plain):
+    def receive(self, site, packet):
+        step = super().receive(site, packet)
+        for site.extra in 1, 2, 1:
+            yield step
+'''
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["Plain", "Aliases", "Numbers", "DictOrder", "NotANumber", "Global", "Choices"])
+def test_stored_states_give_the_answer_of_full_checks(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    (file := tmp_path / "stored.py").write_text(MODELS)
+    monkeypatch.setattr(model_calls, "FULLY_CHECKED_CALLS", 3)
+    build, built = KeyLayouts.build, []
+    monkeypatch.setattr(KeyLayouts, "build", lambda self, key: built.append(key) or build(self, key))
+
+    def search(workers: int) -> Any:
+        result = check(f"{file}:{name}", sends=3, engine="states", workers=workers)
+        return result.verdict, result.distinct_states, result.json["transitions"], result.labels
+
+    with monkeypatch.context() as patch:
+        patch.setenv(FULL_CHECKS_VARIABLE, "1")
+        expected = search(1)
+    assert expected[0] == "holds" and not built
+    assert search(1) == expected and built
+    log = force_workers(monkeypatch)
+    assert search(2) == expected and log.merged
+
+
+def call_with_stored_state(calls: ModelCalls, state: Any) -> tuple[ValueTable[Any], int]:
+    """Take an internal step in a state that is known only by its key. Return the table, and the new state's number."""
+    codec = KeyCodec()
+    table = ValueTable(codec.encode, KeyLayouts(codec, calls.variables), [codec.encode(state)])
+    [step] = calls.internal(1, table.get_stored(0) if calls.takes_stored_states else table[0])
+    return table, table.intern(step.state)
+
+
+def test_a_mutable_state_is_kept_only_if_it_has_no_layout(tmp_path: Path) -> None:
+    calls = after_early_calls("[S, S] if late else [S, 0]", tmp_path, early=[[], False])
+    table, number = call_with_stored_state(calls, [[1], False])
+    assert table.get_stored(number).snapshot is NOT_DECODED and table[number] == [[1], 0]
+    table, number = call_with_stored_state(calls, [[1], True])
+    assert table.get_stored(number).snapshot == [[1], [1]]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", LATE_MISTAKES)
+def test_a_late_mistake_is_reported_for_a_stored_state(name: str, tmp_path: Path) -> None:
+    before, body, state = LATE_MISTAKES[name]
+    calls = after_early_calls(body, tmp_path, before, early=[frozenset({1}), False])
+    with pytest.raises(ModelError):
+        call_with_stored_state(calls, [*state])
+
+
+def test_an_object_that_cannot_be_built_again_is_the_models_error(tmp_path: Path) -> None:
+    before = "class Late(Exception):\n    def __init__(self, a, b): super().__init__(a)"
+    calls = after_early_calls("[Late(1, 2), False] if late else [0, False]", tmp_path, before, early=[0, False])
+    table, number = call_with_stored_state(calls, [0, True])
+    with pytest.raises(ModelError, match="internal raised TypeError"):
+        calls.internal(1, table.get_stored(number))
+
+
+IN_LISTS = """
+
+def to_lists(node):
+    buffer = [[message, set(known)] for message, known in node.buffer]
+    return {"node": [*node._replace(known=None, buffer=None)], "known": set(node.known), "buffer": buffer}
+
+def to_node(state):
+    buffer = tuple([(message, frozenset(known)) for message, known in state["buffer"]])
+    return Node(*state["node"])._replace(known=frozenset(state["known"]), buffer=buffer)
+
+def convert(steps):
+    return [Step(to_lists(s.state), s.packets, s.delivered, s.depends_on, s.name) for s in steps or ()]
+
+@dataclass(frozen=True)
+class InLists(Model):
+    direct = False
+    inner: Any = None
+    def start(self, me, processes): return to_lists(self.inner.start(me, processes))
+    def send(self, state, message): return convert(self.inner.send(to_node(state), message))
+    def receive(self, state, packet): return convert(self.inner.receive(to_node(state), packet))
+    def signal(self, state, signal): return convert(self.inner.signal(to_node(state), signal))
+    def internal(self, state): return convert(self.inner.internal(to_node(state)))
+"""
+"""Keeps the states of a random `Protocol` in lists, dicts and sets, so that they are stored as keys."""
