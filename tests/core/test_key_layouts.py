@@ -34,6 +34,7 @@ def assert_is_built_again(layouts: KeyLayouts, value: Any) -> bool:
     return has_layout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_values_whose_classes_vary_have_a_layout(seed: int) -> None:
     rng, layouts = random.Random(seed), KeyLayouts(KeyCodec(), ())
@@ -41,6 +42,7 @@ def test_values_whose_classes_vary_have_a_layout(seed: int) -> None:
     assert all(assert_is_built_again(layouts, value) for value in values * 2)
 
 
+@pytest.mark.slow
 def test_a_value_with_aliases_is_built_with_them_by_a_layout_for_others() -> None:
     rng, layouts = random.Random(2), KeyLayouts(KeyCodec(), ())
     has_layout = Counter(assert_is_built_again(layouts, Box(content=random_graph(rng))) for _ in range(150))
@@ -56,6 +58,7 @@ def test_the_states_of_each_style_are_built_again(name: str) -> None:
         change(value)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wrap", [lambda v: [v], lambda v: {0: [0, v]}, lambda v: Box(a=v), lambda v: Sealed([(v,)])])
 def test_any_value_may_take_the_place_of_a_counter(wrap: Any) -> None:
     """Also where the key is from a worker, so that the layout has not met the value."""

@@ -9,14 +9,19 @@ import pytest
 
 from precede import check
 from precede.checker.core import model_calls
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading.named_files import run_file
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_calls.code_analysis.key_layouts import KeyLayouts
 from precede.checker.core.model_calls.full_checks import FULL_CHECKS_VARIABLE
 from precede.checker.core.value_keys import NOT_DECODED, KeyCodec
 from precede.checker.search.explicit.storage.value_tables import ValueTable
 from precede.checker.support.errors import ModelError
+from tests.common.fixtures import random_models
+from tests.common.oracles.reference_explorer import ReferenceExplorer, TooManyStates, UnknownMessage
 from tests.common.support.forced_workers import force_workers
-from tests.core.test_full_checks import LATE_MISTAKES
+from tests.common.support.sampling import choose_seeds
+from tests.core.test_full_checks import ANALYSABLE_DRAW, LATE_MISTAKES
 from tests.core.test_single_calls import after_early_calls
 
 MODELS = '''
@@ -92,13 +97,19 @@ class Choices(Plain):
 '''
 
 
+@pytest.fixture
+def built(monkeypatch: pytest.MonkeyPatch) -> list[bytes]:
+    """Start the single calls early, and list the keys from which this process builds values."""
+    monkeypatch.setattr(model_calls, "FULLY_CHECKED_CALLS", 3)
+    build, keys = KeyLayouts.build, []
+    monkeypatch.setattr(KeyLayouts, "build", lambda self, key: keys.append(key) or build(self, key))
+    return keys
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["Plain", "Aliases", "Numbers", "DictOrder", "NotANumber", "Global", "Choices"])
-def test_stored_states_give_the_answer_of_full_checks(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+def test_stored_states_give_the_answer_of_full_checks(name: str, built: list[bytes], tmp_path: Path, monkeypatch):
     (file := tmp_path / "stored.py").write_text(MODELS)
-    monkeypatch.setattr(model_calls, "FULLY_CHECKED_CALLS", 3)
-    build, built = KeyLayouts.build, []
-    monkeypatch.setattr(KeyLayouts, "build", lambda self, key: built.append(key) or build(self, key))
 
     def search(workers: int) -> Any:
         result = check(f"{file}:{name}", sends=3, engine="states", workers=workers)
@@ -170,3 +181,22 @@ class InLists(Model):
     def internal(self, state): return convert(self.inner.internal(to_node(state)))
 """
 """Keeps the states of a random `Protocol` in lists, dicts and sets, so that they are stored as keys."""
+
+
+@pytest.mark.fuzz
+def test_random_models_have_the_counts_of_the_reference(built: list[bytes], tmp_path: Path, monkeypatch) -> None:
+    (file := tmp_path / "in_lists.py").write_text(Path(random_models.__file__).read_text() + ANALYSABLE_DRAW + IN_LISTS)
+    module, bounds, log, compared = run_file(file).module, Bounds(2, 2), force_workers(monkeypatch), 0
+    for seed in choose_seeds(12):
+        try:
+            expected = ReferenceExplorer(module.Protocol(seed), bounds).explore(max_states=1000)
+        except (TooManyStates, UnknownMessage):
+            continue
+        for workers in 1, 2:
+            model = module.InLists(module.Protocol(seed))
+            result = check(model, processes=2, sends=2, engine="states", property=lambda state: True, workers=workers)
+            counts = result.distinct_states, result.json["transitions"]
+            assert counts == (len(expected.states), expected.transitions), seed
+            compared += bool(built)
+            built.clear()
+    assert compared > 6 and log.merged
