@@ -57,7 +57,7 @@ def states_to_itf(trace: TlaTrace) -> str:
         if adapted == column:
             types[variable] = type
     renamed = {name: field for name, field in originals.items() if name != field}
-    meta = {"source": f"{trace.module}.tla", "description": trace.explanation, "format": "ITF", "varTypes": types}
+    meta = dict(source=f"{trace.module}.tla", description=trace.explanation, format="ITF", varTypes=types)
     return format_itf(meta | {ORIGINAL_NAMES: json.dumps(renamed)}, states, trace.loop)
 
 
