@@ -59,6 +59,15 @@ def test_a_walk_that_the_model_cannot_take_is_a_disagreement(model, monkeypatch)
 
 @needs_java
 @pytest.mark.external
+def test_a_counterexample_that_the_model_cannot_follow_ends_the_comparison(monkeypatch):
+    mutate_specification(monkeypatch, *SLIPS["ks"])
+    result = precede.tlc("ks", processes=3)
+    assert result.exit_code == 1 and str(result).startswith("disagree at step 5") and result.state_sets is None
+    assert not result.as_json()["agree"]
+
+
+@needs_java
+@pytest.mark.external
 def test_the_walks_of_a_faithful_module_are_all_replayed(monkeypatch):
     monkeypatch.setattr(tlc_check, "DEFAULT_SENDS", 2)
     result = precede.tlc("rst", processes=3)

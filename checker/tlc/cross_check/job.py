@@ -120,6 +120,8 @@ class TlcRun:
     started: float = field(default_factory=time.monotonic, repr=False)
     is_short: bool = False
     """Whether TLC is expected to end within seconds."""
+    ends_at_counterexample: bool = False
+    """Whether the states are not compared once the Python model cannot follow a counterexample of TLC."""
     adds_integrity: bool = False
     """Whether precede checks Integrity too, as `precede check` does by default. TLC is not asked for it."""
 
@@ -348,7 +350,9 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
             refutation = CheckOutcome(problem, ours, verbose=False)
             lines: list[Text | str] = [*refutation.lines(), f"\nTLC was not run: {tlc.stopped}"]
             return CrossCheck(run.specification, lines, refutation=refutation)
-        sets, left_out = _compare_last(run, small, ours, tlc, dump, compares_states)
+        is_doubtful = run.ends_at_counterexample and tlc.trace and ours.verdict != Verdict.VIOLATED
+        difference = follow_walk(problem.calls, problem.bounds, tlc.trace) if is_doubtful else None
+        sets, left_out = (None, None) if difference else _compare_last(run, small, ours, tlc, dump, compares_states)
     sets = sets or small.largest
     # A generated module says in a comment if it may merge states that Python tells apart. Then the counts may differ.
     texts = (run.specification.modules or {}).values()
@@ -356,9 +360,9 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
     is_coarser |= problem.calls.identity is not None  # TLA+ cannot tell which equal values are one object
     # `align_vacuity` turns TLC's "holds" into "incomplete" if precede saw that the runs had nothing to check.
     tlc = replace(align_vacuity(ours, tlc), is_coarser=is_coarser)
-    rows, difference = compare_results(ours, tlc), None
+    rows = compare_results(ours, tlc)
     disagree = bool(sets and sets.differ) or any(row.equal is False for row in rows)
-    if sets and disagree:
+    if sets and disagree and not difference:
         # The disagreement is established, and only its explanation is lost.
         with suppress(KeyboardInterrupt, *(() if compares_states else SEARCH_ERRORS)):
             sets, difference = _locate_difference(run, sets)
@@ -396,7 +400,7 @@ def cross_check_by_default(run: TlcRun, compares_states: bool, reports_replay: b
 
     With `may_narrow`, only the unicasts of that bound are compared if it has too many states, after a smaller bound.
     """
-    whole = run
+    whole = run = replace(run, ends_at_counterexample=not compares_states and not run.symmetry)
     with suppress(ModelError):  # the search reports it, unless a violation comes first
         if may_narrow and run.problem.bounds.sends not in run.count_states(COMPARED_SENDS, QUICK_STATES):
             whole = run.with_bounds(replace(run.problem.bounds, dests="unicast"))
