@@ -127,6 +127,14 @@ def test_spark_tries_the_same_readings(spark, name):
     assert (remote["exit_code"], remote["answer"], remote["readings"]) == (3, local["answer"], local["readings"])
 
 
+@pytest.mark.external
+def test_spark_notices_times_with_and_without_a_zone(spark):
+    write("time,seq|2026-03-04T11:00:00,3|2026-03-04T10:00:01Z,1|2026-03-04T10:00:02Z,2")
+    assert (
+        "some times have a zone" in precede.audit("log.csv", sequence="seq", order="time", spark=spark).json["answer"]
+    )
+
+
 def write_files(text, times=True):
     """Write the `events` of each process to a file of its name, without that field."""
     header, *rows = (row.split(",") for row in events(text).split("|"))

@@ -30,6 +30,7 @@ FILES = (
     "test_audit_not_compared.py",
     "test_audit_one_process.py",
     "test_audit_remedies.py",
+    "test_audit_rival_readings.py",
     "test_audit_sequence_exports.py",
     "test_audit_sequence_oracle.py",
     "test_audit_sequence_windows.py",
