@@ -12,6 +12,7 @@ and searches among those with Z3. Each has a package or module, named after its 
 
 `explanation` turns the `induction` of a finished attempt into formulas for a reader, or into advice.
 `rule` proves the delivery rule of a model whose buffer stands in the way of a proof.
+`fixed_size` repeats an attempt for the one number of processes that a model is made for.
 
 `trusted/theories/__init__.py` has the notation (k.t, component, holder, conjunct), and each theory's `axioms.py`
 explains its functions, such as CLOCK and DEST. These terms are used throughout:
