@@ -1,7 +1,7 @@
 """Computes the table of which algorithm needs which assumption about the network, by model checking at a small bound.
 
 A *switch* changes one assumption: the channel order, self-addressed messages, or a fault. A *table cell* is the verdict
-on CausalOrder, Delivery and Integrity for one model under one switch. For example, rst is "stuck" under "loss".
+on CausalOrder, Delivery, Integrity and SendProgress for one model under one switch: rst is "stuck" under "loss".
 """
 
 from __future__ import annotations
@@ -67,16 +67,15 @@ oneself goes through the "network", or is delivered "at-send".
 ABBREVIATIONS = {CAUSAL_ORDER.name: "CO", INTEGRITY.name: "int", DELIVERY.name: "stuck", SEND_PROGRESS.name: "blocked"}
 NOTHING_IN_TRANSIT = "no packet is ever in transit, so none can be duplicated or lost"
 NOTHING_SENT = "no message was ever sent"
-BLOCKED_SENDER = "a sender can be blocked for ever (SendProgress)"
 
 
 @dataclass(frozen=True)
 class Cell:
-    """One model under one switch: holds | violated (safety) | stuck (Delivery) | not applicable | incomplete.
+    """One model under one switch: holds | violated | stuck (Delivery) | not applicable | incomplete.
 
     `property` is the violated one; safety takes priority over Delivery. `trace_length` counts the steps of its
     counterexample, and `loop` says that this is an infinite run, not a stuck state. `note` names what else is violated
-    or undecided, why there is no verdict, or the warnings about blocked senders where all properties hold.
+    or undecided, or why there is no verdict.
     """
 
     model: str
@@ -87,8 +86,6 @@ class Cell:
     trace_length: int | None = None
     loop: bool = False
     note: str = ""
-    warning: str = field(default="", compare=False)
-    """Where all properties hold, the warnings of `note` without their details. Older tables lack it."""
 
     def format(self) -> str:
         """Format the cell for the printed table."""
@@ -98,10 +95,7 @@ class Cell:
 
     def as_json(self) -> dict[str, Any]:
         """Return the cell as a JSON object."""
-        fields = vars(self) | {"bound": self.bound.as_json()}
-        if not self.warning:
-            del fields["warning"]
-        return fields
+        return vars(self) | {"bound": self.bound.as_json()}
 
 
 @dataclass
@@ -177,8 +171,10 @@ def read_table(path: Path) -> Table:
 def _parse_cell(entry: Mapping[str, Any]) -> Cell:
     groups = tuple(map(frozenset, entry["bound"]["groups"]))
     bound = Bounds(**{**entry["bound"], "groups": groups})
-    cell = Cell(**{**entry, "bound": bound})
-    if cell.switch not in SWITCHES or cell.property not in (None, *ABBREVIATIONS) or not isinstance(cell.warning, str):
+    fields = {**entry, "bound": bound}
+    fields.pop("warning", None)  # up to 0.15, it repeated the start of the note
+    cell = Cell(**fields)
+    if cell.switch not in SWITCHES or cell.property not in (None, *ABBREVIATIONS):
         raise ValueError
     return cell
 
@@ -226,16 +222,12 @@ def _compute_cell(loaded: LoadedModel, switch: str, bound: Bounds, on_progress: 
 
 
 def _explore(loaded: LoadedModel, bound: Bounds, on_progress: Callable[[Progress], None]) -> Result:
-    """Check one cell. Where all holds, also find out whether a sender can be blocked.
-
-    That violates SendProgress in a plain run. After a fault, or for a message to itself, it gives a warning.
-    """
-    is_plain = not any(bound.faults) and bound.self_addressed == "forbidden"
+    """Check one cell. Where all else holds, also check SendProgress, unless the model waives it."""
     limits = Limits(states=MAX_STATES)
     problem = Problem(ModelCalls(loaded, bound), bound, PROPERTIES, search=STATE_SEARCH, limits=limits)
-    problem = replace(problem, checks_senders=is_plain and SEND_PROGRESS.name not in loaded.model.waives)
+    problem = replace(problem, checks_senders=SEND_PROGRESS.name not in loaded.model.waives)
     result = model_check(problem, on_progress)
-    if result.verdict == Verdict.HOLDS:
+    if result.verdict == Verdict.HOLDS and problem.checks_senders:
         result = add_sending_report(problem, result, on_progress)
         raise_if_interrupted(result.sending.stopped if result.sending else None)
     raise_if_interrupted(result.stopped)
@@ -251,11 +243,7 @@ def result_to_cell(model: str, switch: str, result: Result) -> Cell:
             return Cell(model, switch, "not applicable", bound, note=NOTHING_SENT)
         if result.verdict == Verdict.INCOMPLETE:
             return Cell(model, switch, "incomplete", bound, note=result.stopped or "")
-        sending = result.sending
-        if sending is None or not sending.blocked:
-            return Cell(model, switch, "holds", bound)
-        note = "; ".join([f"{BLOCKED_SENDER}: {sending.explanation}", *sending.warnings])
-        return Cell(model, switch, "holds", bound, note=note, warning=BLOCKED_SENDER)
+        return Cell(model, switch, "holds", bound)
     worst = min(violated, key=lambda p: (p.name == DELIVERY.name, p.trace_length))
     notes = [f"also {p.name}, by {p.trace_length} steps" for p in violated if p is not worst]
     undecided = [p.name for p in result.properties if p.verdict == Verdict.INCOMPLETE]

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from rich.text import Text
 
 from precede.checker.render.report import STYLES, format_table
-from precede.checker.support.verdicts import Verdict
 from .assumptions import PROCESSES, SWITCHES, Table
 
 COLUMN_TITLES = ("unordered", "fifo", "fifo-del", "self-net", "at-send", "dup", "loss", "crash", "restart")
@@ -15,7 +12,7 @@ COLUMN_TITLES = ("unordered", "fifo", "fifo-del", "self-net", "at-send", "dup", 
 
 LEGEND = (
     f"sends      the bound, with {PROCESSES} processes; 3/2 means 3 sends in the first columns, 2 in the others",
-    "holds         CausalOrder, Delivery and Integrity, in every run of the bound",
+    "holds         CausalOrder, Delivery, Integrity and, unless the model waives it, SendProgress, within the bound",
     "CO 4, int 4   violated: CausalOrder or Integrity, by a shortest run of 4 steps",
     "stuck 2       Delivery is violated, by a stuck state after 2 steps; stuck 7*: by a run of 7 steps that goes on for"
     " ever",
@@ -38,15 +35,4 @@ def format_assumptions(table: Table) -> list[Text]:
         # The switch "crash" leaves the channel alone, so its table cell has the one that the model is made for.
         made_for = cells["crash"].bound.channel if "crash" in cells else ""
         rows.append([model, made_for, f"{sends} {bounds[0].dests}", *(styled.get(s, Text()) for s in SWITCHES)])
-    return [*format_table(rows), *_warnings(table), Text(), *(Text(f"  {line}") for line in LEGEND)]
-
-
-def _warnings(table: Table) -> Iterator[Text]:
-    """Yield a line for each model and warning, with the columns in which the properties hold despite it."""
-    columns: dict[tuple[str, str], list[str]] = {}
-    heads = dict(zip(SWITCHES, COLUMN_TITLES, strict=True))
-    for cell in table.list_cells():
-        if cell.verdict == Verdict.HOLDS and cell.note:
-            columns.setdefault((cell.model, cell.warning or cell.note), []).append(heads[cell.switch])
-    for (model, warning), names in columns.items():
-        yield Text(f"warning: {model} ({', '.join(names)}): {warning}", style="yellow")
+    return [*format_table(rows), Text(), *(Text(f"  {line}") for line in LEGEND)]

@@ -232,7 +232,6 @@ def test_the_json_has_the_declared_fields(stored):
     absent = {f"bound.{name}" for name in ("operations", "writers", "reloads", "jumps", "partial_sends")}
     for cell in document["cells"]:
         assert {*cell, "warning"} | {f"bound.{name}" for name in cell["bound"]} == in_cell - absent
-        assert ("warning" in cell) == (cell["verdict"] == "holds" and cell["note"] != "")
 
 
 def test_the_printed_table_has_a_line_for_each_model_and_no_wrapped_head(stored):
@@ -312,10 +311,25 @@ def test_wrong_uses_end_before_anything_is_computed(monkeypatch, tmp_path, capsy
     assert [path.name for path in tmp_path.iterdir()] == ["pyproject.toml"]
 
 
-def test_a_cell_that_holds_warns_of_a_blocked_sender(monkeypatch):
-    monkeypatch.setattr(assumptions, "SWITCHES", {"crash": SWITCHES["crash"]})
-    (cell,) = compute_cells("synchronous")
-    monkeypatch.undo()
-    assert cell.verdict == "holds" and cell == read_table(STORED_TABLE).get_row("synchronous")["crash"]
-    lines = map(str, format_assumptions(Table({("synchronous", "crash"): cell})))
-    assert "warning: synchronous (crash): a sender can be blocked for ever (SendProgress)" in lines
+@pytest.mark.parametrize(
+    ("model", "switch", "shown"),
+    [("synchronous", "crash", "blocked 1"), ("mostefaoui-raynal", "self-at-send", "blocked 0")],
+)
+def test_a_blocked_sender_is_a_violation_in_every_column(monkeypatch, model, switch, shown):
+    monkeypatch.setattr(assumptions, "SWITCHES", {switch: SWITCHES[switch]})
+    (cell,) = compute_cells(model)
+    assert (cell.verdict, cell.property, cell.format()) == ("violated", "SendProgress", shown)
+
+
+def test_a_model_that_waives_send_progress_holds_although_it_refuses_a_send(monkeypatch):
+    monkeypatch.setattr(assumptions, "SWITCHES", {"self-at-send": SWITCHES["self-at-send"]})
+    (cell,) = compute_cells("bss-groups")
+    assert (cell.verdict, cell.note) == ("holds", "")
+
+
+def test_a_table_with_the_warnings_of_an_earlier_release_opens(tmp_path):
+    cell = Cell("synchronous", "crash", "holds", BOUND, note="a sender can be blocked for ever (SendProgress): ...")
+    document = Table({("synchronous", "crash"): cell}).as_json()
+    document["cells"][0]["warning"] = "a sender can be blocked for ever (SendProgress)"
+    (tmp_path / "old.json").write_text(json.dumps(document))
+    assert read_table(tmp_path / "old.json").list_cells() == [cell]

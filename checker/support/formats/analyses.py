@@ -232,7 +232,7 @@ ASSUMPTIONS = Format(
         ),
         "cells[].verdict": (
             Literal[CheckVerdict, "stuck"],
-            "holds, violated (CausalOrder or Integrity), stuck (Delivery), not applicable or incomplete",
+            "holds, violated (CausalOrder, Integrity or SendProgress), stuck (Delivery), not applicable or incomplete",
         ),
         **{
             path.replace("bounds", "cells[].bound", 1): declaration
@@ -249,12 +249,8 @@ ASSUMPTIONS = Format(
         ),
         "cells[].trace_length": (int | None, "steps of its counterexample, or null"),
         "cells[].loop": (bool, "whether the counterexample is a run that goes on for ever"),
-        "cells[].note": (
-            str,
-            "what else is violated or undecided, why there is no verdict, or, where all holds, the "
-            "warnings about blocked senders; may be empty",
-        ),
-        "cells[].warning": (NotRequired[str], "these warnings without their details; absent if there are none"),
+        "cells[].note": (str, "what else is violated or undecided, or why there is no verdict; may be empty"),
+        "cells[].warning": (NotRequired[str], "only in releases up to 0.15: that a sender can be blocked"),
     },
 )
 
