@@ -175,7 +175,7 @@ def run_replica_check(options: ReplicaOptions, progress: ProgressLine | None = N
         elif options.search == "random":
             outcome = check_random_runs(options.widen_for_sampling(problem), limits, sampling, show)
         else:
-            outcome = check_all_runs(problem, limits, show)
+            outcome = check_all_runs(problem, limits, show, strict=options.strict)
             if (
                 options.strict
                 and outcome.result.verdict == Verdict.HOLDS

@@ -32,11 +32,16 @@ long, so a larger share would seldom complete a larger bound."""
 UNCONFIRMED = Stopped("a violation in a random run could not be confirmed")
 
 
-def check_all_runs(problem: ReplicaProblem, limits: Limits, show: Show) -> ReplicaOutcome:
-    """Explore every run within the bounds, the smallest bounds first. Raises ProgramError or PropertyError."""
+def check_all_runs(problem: ReplicaProblem, limits: Limits, show: Show, *, strict: bool) -> ReplicaOutcome:
+    """Explore every run within the bounds, the smallest bounds first. Raises ProgramError or PropertyError.
+
+    With `strict`, a violation among fewer replicas is the verdict even if the full number has none.
+    """
     with LimitMonitor(limits, None) as monitor:
         growth = grow_bounds(problem, replace(limits, seconds=None), show)
         monitor.finished = True
+    if strict and growth.only_with_fewer:
+        growth.violation = growth.only_with_fewer
     return _with_result(_report_growth(problem, growth), seconds=monitor.seconds)
 
 
@@ -163,12 +168,7 @@ def _report_growth(problem: ReplicaProblem, growth: Growth) -> ReplicaOutcome:
         note = "the violation was found within a smaller bound than was asked for; the verdicts are for that bound"
         return _with_result(outcome, notes=(*outcome.result.notes, note))
     if growth.largest and growth.largest.covers(problem.bounds):
-        outcome = build_outcome(growth.largest)
-        if (small := growth.only_with_fewer) is None:  # a stage with a violation that more replicas do not have
-            return outcome
-        count, names = small.problem.bounds.processes, ", ".join(small.findings.best)
-        warning = f"with only {count} replicas there is a violation of {names}; --processes {count} shows it"
-        return _with_result(outcome, recorded_warnings=(warning,))
+        return build_outcome(growth.largest)
     # A limit has stopped the search: the result is incomplete, and names what was completed.
     assert growth.stopped is not None
     outcome = build_outcome(growth.stopped)

@@ -171,9 +171,10 @@ def test_a_bug_of_two_replicas_is_found_where_three_have_too_many_runs():
 
 
 @slow
-def test_a_violation_that_a_third_replica_repairs_is_only_a_warning():
-    result = check(replica=toys.MergedGossip, sends=1, lose=1)
-    assert result.holds and "with only 2 replicas there is a violation of Convergence" in result.warnings[0]
+def test_a_violation_that_a_third_replica_repairs_is_the_verdict_unless_the_bound_alone_is_searched():
+    result = check(replica=toys.MergedGossip, sends=1, lose=1, runs=1)
+    assert (result.exit_code, result.bounds["processes"]) == (12, 2)
+    assert check(replica=toys.MergedGossip, sends=1, lose=1, strict=False).holds
 
 
 @pytest.mark.parametrize("search", ["bfs", pytest.param("random", marks=slow)])

@@ -10,7 +10,7 @@ from tests.common.oracles import naive_replicas
 
 
 def violations(replica, invariant=None, **options):
-    result = check(replica=replica, property=invariant or (), **options)
+    result = check(replica=replica, property=invariant or (), strict=False, **options)
     assert result.verdict != "incomplete" and result.shortest, result
     return {name: one.trace_length for name, one in result.properties.items() if one.verdict == "violated"}
 
