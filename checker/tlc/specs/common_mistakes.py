@@ -71,7 +71,9 @@ def _explain_unassigned(variable: str, formulas: CheckedFormulas, message: str, 
 
     def split(action: Node) -> list[Node]:
         """Return the parts of an action of which each must give the variable a value."""
-        parts = [part for part in formulas.expand(action) if part.level is Level.ACTION] if assigns(action) else []
+        if not assigns(action):
+            return []
+        parts = [part for part in formulas.expand(action) if part.level is Level.ACTION]
         if action.builtin not in CONJUNCTIONS:
             return parts if action.builtin in BRANCHES else []
         assigning = list(filter(assigns, parts))

@@ -186,6 +186,8 @@ class Session:
                 state_on_one_line = " ".join(violation.state.split()).removeprefix("/\\ ")
                 violations.append(replace(violation, name=title, state=state_on_one_line))
         error_class = PropertyError if output.codes & PROPERTY_ERROR_CODES else ModelError
+        evaluated = {as_typed(name): count.evaluated for name, count in self.evidence.counts.items()}
+        scopes = {as_typed(name): scope for name, scope in self.evidence.scopes.items()}
         return SpecResult(
             spec=run.spec,
             config=self.setup.config_file,
@@ -219,8 +221,8 @@ class Session:
             printed_lines=output.printed_lines,
             warnings=tuple(map(as_typed, (*self.warnings, *self._list_final_warnings(output, failure)))),
             seconds=self.tools.seconds,
-            evaluated={as_typed(name): count.evaluated for name, count in self.evidence.counts.items()},
-            scopes={as_typed(name): scope for name, scope in self.evidence.scopes.items()},
+            evaluated=evaluated,
+            scopes=scopes,
             error_code=error_class.exit_code,
         )
 
