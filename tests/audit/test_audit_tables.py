@@ -318,3 +318,15 @@ def test_the_printed_line_audits_the_live_files_of_a_sink(spark, tmp_path):
     with pytest.raises(UsageError, match='have no order; give order="time"'):
         eval(line, {"precede": precede, "spark": spark})
     assert eval(f"{line[:-1]}, order='time')", {"precede": precede, "spark": spark}).exit_code == 0
+
+
+@pytest.mark.parametrize(("first", "second"), [("utf-8", "utf-16-le"), ("utf-8", "utf-16"), ("utf-16", "utf-8")])
+@pytest.mark.parametrize(
+    ("header", "line"),
+    [("", "Processed offset={}"), ("", '{{"offset": {}, "key": "a"}}'), ("offset,key", "{},customer-123456")],
+)
+def test_a_record_that_was_appended_in_another_encoding_is_named(tmp_path, first, second, header, line):
+    head = "".join(f"{text}\r\n" for text in (header, line.format(1), line.format(3)) if text)
+    content = head.encode(first) + f"{line.format(2)}\r\n".encode(second)
+    result = precede.audit(write(tmp_path, {"app.log": content}), sequence="offset")
+    assert result.exit_code == 3 and "both UTF-8 and UTF-16" in str(result)

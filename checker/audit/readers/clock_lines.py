@@ -24,7 +24,7 @@ from typing import NamedTuple
 
 from ..tables import shorten
 from .clock_parser import CLOCK_CANDIDATE, MAX_CLOCK_LENGTH, Clock, parse_clock
-from .encodings import TOO_LONG, Line, split_container_prefix
+from .encodings import DAMAGE, Line, split_container_prefix
 from .fields import CONTAINER, TIMESTAMP, Record
 from .line_formats import split_logger_prefix
 from .records import Entry, Skipped
@@ -265,7 +265,7 @@ def parse_clock_lines(layout: ClockLayout, lines: Sequence[Line]) -> tuple[dict[
 def _skip(line: str, hosts: set[str], words: Vocabulary) -> Skipped:
     """Skip a line. It is a damaged event if it begins with a host, and has a verb or the start of a clock."""
     first_words = (word.strip("[]:") for word in line.split(maxsplit=4)[:4])
-    may_name_host = line == TOO_LONG or not hosts.isdisjoint(first_words)
+    may_name_host = line in DAMAGE or not hosts.isdisjoint(first_words)
     is_event = may_name_host and ("{" in line or words.find_verb(line))
     return Skipped(f"no clock can be read in {shorten(line)}" if is_event else None)
 

@@ -19,6 +19,14 @@ BLOCK_SIZE = 8 * 2**20
 MAX_LINE_LENGTH = 16 * 2**20
 TOO_LONG = "{(too long)"
 """The placeholder for a line of more than `MAX_LINE_LENGTH` characters."""
+OTHER_ENCODING = "{(in another encoding)"
+DAMAGE = {
+    TOO_LONG: f"a line of more than {MAX_LINE_LENGTH // 2**20} MiB",
+    OTHER_ENCODING: "the file has parts in both UTF-8 and UTF-16; convert them to one encoding",
+}
+"""The placeholders for lines that cannot be read, with the reasons."""
+_UTF16_AS_UTF8 = re.compile(r"(?:[ -~]\0){4}")
+_ASCII_TEXT = re.compile(rb"[\t\r\n -~]{16,}")
 MAX_TEXT_SIZE = 512 * 2**20
 """The most characters in a log that must be held in memory as one string."""
 MAX_GZIP_RATIO = 300
@@ -213,8 +221,15 @@ def cut_into_blocks(texts: Iterable[str], first_line: int = 1) -> Iterator[Line]
 def split_block(first: int, block: str) -> Iterator[Line]:
     """Yield the lines of a block with their numbers and without ANSI colour codes, except blank and status lines."""
     for number, line in enumerate(ANSI_COLOUR.sub("", block).split("\n"), first):
-        if (text := line.strip("\ufeff\r\x1a")) and not text.isspace() and not is_status_line(text):
-            yield number, text
+        if (text := line.strip("\ufeff\r\x1a\0")) and not text.isspace() and not is_status_line(text):
+            yield number, OTHER_ENCODING if _has_other_encoding(line) else text
+
+
+def _has_other_encoding(line: str) -> bool:
+    """Return whether a line is UTF-16 read as UTF-8, or the reverse. PowerShell's appends mix them."""
+    if "\0" in line:
+        return bool(_UTF16_AS_UTF8.search(line))
+    return not line.isascii() and bool(_ASCII_TEXT.fullmatch(line.encode("utf-16-le", "replace")))
 
 
 def is_status_line(text: str) -> bool:

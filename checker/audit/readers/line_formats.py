@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 
 from .container_lines import CUT_SHORT
-from .encodings import TOO_LONG, Line, split_container_prefix
+from .encodings import DAMAGE, Line, split_container_prefix
 from .failure_fields import LEVEL
 from .fields import CONTAINER, ENVELOPE, FIELD_NAMES, TIMESTAMP, Record, normalise_name
 from .records import Entry, Skipped, flatten_record, skip_line
@@ -57,7 +57,7 @@ def read_entries(read: LineReader, lines: Iterable[Line], words: Vocabulary) -> 
         prefix_fields, rest = ({}, line) if line.startswith("{") else split_logger_prefix(line)
         if words.ignores_payloads and (level := _ALARMING_LEVEL.search(line, 0, len(line) - len(rest))):
             prefix_fields[LEVEL] = level[0]  # for --sequence, it may mark a failed attempt
-        record = None if line in (TOO_LONG, CUT_SHORT) else read(rest, words)
+        record = None if line in DAMAGE or line == CUT_SHORT else read(rest, words)
         if record is None:
             yield number, skip_line(line, words)
         elif isinstance(record, dict) and prefix_fields:

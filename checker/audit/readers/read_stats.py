@@ -24,6 +24,7 @@ from precede.checker.support.errors import UsageError
 from ..execution import list_distinct
 from ..tables import BROKEN, IGNORED, OTHER, SEND, UNCLEAR, UNUSABLE_BITS, format_option, list_some, shorten
 from .detection import PARQUET, SPANS, escape_name
+from .encodings import DAMAGE, OTHER_ENCODING
 from .fields import LINE, FieldLayout, to_string, unknown_field_error
 from .nested_lists import list_known_fields
 from .sequence_fields import guess_sequence_field
@@ -78,6 +79,7 @@ class ReadStats:
     messages: int = 0  # the number of sends, receipts and deliveries
     sends: int = 0
     broken: int = 0
+    other_encoding: LineTally = field(default_factory=LineTally)  # among the broken lines
     keys: int = 0  # the number of events with a key
     zoned_times: int = 0  # this and the next count the times that are numbers or have a zone, and the others
     local_times: int = 0
@@ -103,6 +105,9 @@ class ReadStats:
         self.zoned_times += zoned
         self.local_times += len(kinds) - rows["has_zone"].null_count - zoned
         self.broken += int((kinds == BROKEN).sum())
+        if (kinds == BROKEN).any():
+            is_foreign = pc.fill_null(pc.equal(rows["text"], DAMAGE[OTHER_ENCODING]), False)
+            self.other_encoding.add(lines[np.asarray(is_foreign)])
         is_other = (kinds == OTHER) | (kinds == UNCLEAR)
         # The kinds from OTHER on are events; those below are broken or skipped lines.
         self.messages += int(((kinds > OTHER) & ~is_other).sum())
@@ -172,6 +177,8 @@ class ReadStats:
             yield f"{name}: half of the lines or more were passed over; {advice}"
         elif not self.events + self.broken:
             yield f"{name}: no event was read from this file; leave it out if it is no log"
+        if self.other_encoding.count and not self.log.form.text:  # the reader of text says so itself
+            yield f"{name}, {self.other_encoding}: {DAMAGE[OTHER_ENCODING]}"
         if self.unknown:
             advice = "say what they mean with --send, --receive, --deliver or --other"
             yield f"{name}: unknown words for what happens to a message: {format_word_lines(self.unknown)}; {advice}"

@@ -37,7 +37,7 @@ from .conversions import (
     to_times,
     to_trimmed_strings,
 )
-from .encodings import MAX_LINE_LENGTH, TOO_LONG
+from .encodings import DAMAGE
 from .failure_fields import ALARM, Outcome, build_success_pattern, has_known_outcomes, read_outcome, says_success
 from .fields import STANDARD_LAYOUT, FieldLayout, Record, is_partition
 from .message_fields import IDENTITY_MEANINGS
@@ -74,8 +74,8 @@ Entry = tuple[int, Record | Skipped]
 
 def skip_line(line: str, words: Vocabulary) -> Skipped:
     """Return the `Skipped` entry for an unparsable line, with a reason if the line looks like an event."""
-    if line == TOO_LONG:
-        return Skipped(f"a line of more than {MAX_LINE_LENGTH // 2**20} MiB")
+    if line in DAMAGE:
+        return Skipped(DAMAGE[line])
     has_verb = words.find_verb(line) and not STACK_TRACE.match(line)
     if not line.startswith("#") and (has_verb or has_record_mark(line, words.record_marks)):
         return Skipped(f"looks like an event, but has another form: {tables.shorten(line.strip())}")

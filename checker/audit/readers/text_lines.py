@@ -13,7 +13,7 @@ from typing import TypeVar
 
 from ..tables import DELIVER, KIND_NAMES, OTHER, RECEIVE, SEND, shorten
 from .container_lines import CUT_SHORT
-from .encodings import TOO_LONG, Line
+from .encodings import DAMAGE, Line
 from .failure_fields import LEVEL, Outcome, has_outcome_name, is_error_field, is_level_field, read_outcome
 from .fields import LINE, STATEMENT, STATEMENT_KIND, TEMPLATE, FieldLayout, Record, normalise_name, to_string
 from .records import Entry, Skipped, pass_over, skip_line
@@ -270,7 +270,7 @@ def _skip(scan: Scan, statement: Statement, words: Vocabulary) -> Skipped | None
     _, text = scan.line
     name = words.sought[0]
     position = statement.message[0]
-    if text in (TOO_LONG, CUT_SHORT):
+    if text in DAMAGE or text == CUT_SHORT:
         return skip_line(text, words)
     is_unwanted = statement.kind == OTHER or (words.selects_lines and statement.verb not in words.custom)
     is_unwanted |= is_offset(name) and position.startswith("-")  # no record has a negative offset

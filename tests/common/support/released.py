@@ -16,7 +16,7 @@ def unpack_folders(release: str, target: Path) -> Path:
 
 
 def copy_samples(release: str, target: Path) -> Path:
-    """Copy the inputs and all files of a release to the new folder `target`, with its output folders unpacked, and return `target`."""
+    """Copy the inputs and the files of a release, with its folders unpacked, to the new folder `target`; return it."""
     shutil.copytree(RELEASED / release, target, ignore=shutil.ignore_patterns(ARCHIVE))
     shutil.copytree(INPUTS, target, dirs_exist_ok=True)
     return unpack_folders(release, target)
