@@ -59,6 +59,11 @@ def test_in_a_wide_window_a_tab_leads_to_each_kind_of_playable_page(browser, sit
 
 def search(browser, site, words):
     """Return the pages that the search finds, best first."""
+    return [link.removeprefix(site).partition("?")[0] for link in search_links(browser, site, words)]
+
+
+def search_links(browser, site, words):
+    """Return the addresses of the sections that the search finds, best first."""
     from selenium.webdriver.support.wait import WebDriverWait
 
     browser.get(site)
@@ -71,8 +76,7 @@ def search(browser, site, words):
     browser.execute_cdp_cmd("Input.insertText", {"text": words})
     links = f"return [...{SEARCH_DIALOG}.querySelectorAll('a[href]')].map((link) => link.href)"
     query = f"?h={quote_plus(words)}"
-    found = wait(lambda _: [link for link in browser.execute_script(links) if urldefrag(link).url.endswith(query)])
-    return [link.removeprefix(site).partition("?")[0] for link in found]
+    return wait(lambda _: [link for link in browser.execute_script(links) if urldefrag(link).url.endswith(query)])
 
 
 def test_the_search_finds_a_flag_and_nothing_is_loaded_from_another_host(browser, site):
@@ -92,6 +96,12 @@ def test_the_search_leads_to_the_concept_of_a_vector_clock_first(browser, site):
 )
 def test_the_search_leads_a_newcomer_to_the_right_page(browser, site, words, page):
     assert f"{page}.html" in search(browser, site, words)[:3]
+
+
+@pytest.mark.parametrize("word", ["reachable", "ever"])
+def test_the_search_leads_to_the_question_whether_something_can_happen(browser, site, word):
+    sections = [urldefrag(link).fragment for link in search_links(browser, site, word)[:3]]
+    assert any(section.startswith("can-it-happen") for section in sections), sections
 
 
 def test_no_page_or_style_names_a_resource_on_another_host(built):
