@@ -18,6 +18,7 @@ from precede.checker.prover.invariants.theorem import load_hints
 from tests.common.support.platforms import split_command
 
 FILE = Path(__file__).parents[1] / "cases/prove/open_results.py"
+CAPPED = FILE.with_name("capped_jang.py")
 pytestmark = pytest.mark.usefixtures("without_counterexample_search")
 
 
@@ -73,10 +74,16 @@ def test_the_variables_without_a_meaning_are_named_if_others_have_one():
 
 
 @pytest.mark.slow
+def test_of_two_failed_strategies_the_one_that_has_found_meanings_is_reported():
+    found = prove(f"{CAPPED}:SkipsNumbers", sends=1, seeds=1)
+    assert "has found no exact meaning for tau, CI, control[1]." in found.remedy["text"]
+
+
+@pytest.mark.slow
 def test_a_numbered_collection_in_a_packet_is_a_named_limit_if_signals_wait():
     capped, plain = (
         create_ghost_strategy(build_problem(model), lambda text: None).find_known_limit()
-        for model in (str(FILE.with_name("capped_jang.py")), "sa")
+        for model in (f"{CAPPED}:Capped", "sa")
     )
     assert capped.startswith("`receive` tests control[2], a collection that is keyed by numbers") and plain is None
 

@@ -5,7 +5,7 @@ trial.py runs it, and the package `explanation` reads afterwards how it succeede
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
@@ -14,7 +14,9 @@ from ..notation.vocabulary import Vocabulary
 from ..readable_script import render_terms
 from ..smtlib import Query
 from ..trusted.requirements import Requirements
+from ..trusted.smt import terms as smt
 from ..trusted.smt.solver import is_valid
+from ..trusted.smt.terms import Symbol
 from ..trusted.symexec.translation.algorithm import Action
 from ..trusted.symexec.translation.handlers import Handler, Move, SymbolicProtocol
 from ..trusted.theories.order_free import OrderFreeConditions
@@ -76,3 +78,14 @@ class Induction:
             return scope + render_terms(*theory.build_query(condition, usable), Vocabulary(encoding), titles)
 
         return Query(f"{condition.step}: {condition.text}", verdict, render)
+
+
+def find_determined(conjunct: Conjunct) -> Iterator[Symbol]:
+    """Yield the function that a candidate equates with something, except for a special case such as "where k is d"."""
+    # A candidate about timestamps may be rewritten for Z3, and then only its template is an equation.
+    conclusion = conjunct.template if conjunct.template and " exactly if " in conjunct.text else conjunct.formula
+    # "For all x, if A then B" is stored as `not exists x: A and not B`. Strip such layers, down to B.
+    while conclusion.op == "not" and (inner := conclusion.args[0]).op in ("exists", "and"):
+        conclusion = smt.not_(inner.data.body if inner.op == "exists" else inner.args[-1])
+    if conclusion.op == "=" and not conjunct.text.startswith("where "):
+        yield from (side.data for side in conclusion.args if side.op == "apply")

@@ -39,6 +39,7 @@ from ..trusted.theories.user_properties import find_unprovable
 from .base.strategy import Strategy
 from .explanation.hold_back import explain_refusal
 from .findings import NEEDS_CAUSAL_ORDER
+from .induction import find_determined
 from .outcome import Outcome
 from .searches import INITIAL_STATE_LIMIT, Searches, with_bounds
 from .strategies import choose_strategies
@@ -140,6 +141,17 @@ def prove_model(
 def _without_faults(problem: Problem) -> Problem:
     """Return the problem in which nothing fails. Its invariant also holds with crashes; see `Theory.goals_of`."""
     return with_bounds(problem, problem.bounds.without_faults()) if problem.bounds.crashes else problem
+
+
+def _explains_more(new: Outcome, old: Outcome) -> bool:
+    """Return whether, of two attempts that prove nothing, only the new one has found what some variable means."""
+    if new.proved or old.proved or old.rewrite or new.stopped:
+        return False
+    return _has_meanings(new) and not _has_meanings(old)
+
+
+def _has_meanings(outcome: Outcome) -> bool:
+    return any(symbol for conjunct in outcome.guessed for symbol in find_determined(conjunct))
 
 
 def _has_hit_state_limit(bounded: CheckOutcome) -> bool:
@@ -304,7 +316,7 @@ class _ProofAttempt:
             other = replace(initial, reasons={}, uses={})
             StrategyTrial(self.searches.redirect(other), self.hints).run(strategy)
             says_more = outcome.outside or other.violated or len(other.proved) > len(outcome.proved)
-            if says_more and not other.outside:
+            if (says_more or _explains_more(other, outcome)) and not other.outside:
                 vars(outcome).update(vars(other))
             outcome.stopped = other.stopped
 

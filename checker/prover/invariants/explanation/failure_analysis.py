@@ -5,7 +5,7 @@ A side condition (an obligation) is one that the translation of a method needs, 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from itertools import product
 
 from ...long_runs.model_code import MAX_BITS
@@ -13,8 +13,8 @@ from ...notation.variables import Variable
 from ...trusted.smt import terms as smt
 from ...trusted.smt.terms import INT, Symbol, Term
 from ...trusted.symexec.translation.model_interface import STATE
-from ...trusted.theories.theory import WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Conjunct
-from ..induction import Induction
+from ...trusted.theories.theory import WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition
+from ..induction import Induction, find_determined
 from ..network.buffers import find_buffers
 from ..outcome import Outcome
 from .diagnosis import Failure
@@ -115,7 +115,7 @@ class FailureAnalysis:
 
     def find_undetermined(self) -> list[Variable]:
         """Return the variables that the condition reads, or that flow into those, which no candidate determines."""
-        determined = {symbol for conjunct in self.finder.candidates for symbol in _find_determined(conjunct)}
+        determined = {symbol for conjunct in self.finder.candidates for symbol in find_determined(conjunct)}
         return self.select_numeric(self._find_relevant_symbols() - determined)
 
     def select_numeric(self, symbols: Iterable[Symbol]) -> list[Variable]:
@@ -140,16 +140,6 @@ class FailureAnalysis:
             inputs = {x for cell in assignments if cell.symbol == symbol for x in cell.value.symbols}
             relevant += inputs.difference(relevant)
         return set(relevant)
-
-
-def _find_determined(conjunct: Conjunct) -> Iterator[Symbol]:
-    """Yield the function that a candidate equates with something, except for a special case such as "where k is d"."""
-    conclusion = conjunct.formula
-    # "For all x, if A then B" is stored as `not exists x: A and not B`. Strip such layers, down to B.
-    while conclusion.op == "not" and (inner := conclusion.args[0]).op in ("exists", "and"):
-        conclusion = smt.not_(inner.data.body if inner.op == "exists" else inner.args[-1])
-    if conclusion.op == "=" and not conjunct.text.startswith("where "):
-        yield from (side.data for side in conclusion.args if side.op == "apply")
 
 
 def _find_large_constants(condition: Condition) -> list[int]:
