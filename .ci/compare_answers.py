@@ -58,6 +58,10 @@ INTENDED_BREAKS = {
     "flags findings": "it is `claims --findings`",
     "import precede.runtime /names/Core/old_peers": "peers of releases up to 0.9 are refused",
     "check tests/cases/speed/deep.py:Right --sends 5 /exit code": "its buffer drops the 100th packet; samples find it",
+    **{
+        f"audit tests/data/logs/{name}.log --verbose /exit code": "no violation can show in vector clocks alone"
+        for name in ("clock-go", "clock-python", "json-event", "lab", "one-line")
+    },
 }
 """The commands, or single parts of their answers, that may break the promise, each with the reason."""
 

@@ -45,7 +45,7 @@ def test_the_public_logs_are_recognised_and_give_the_expected_counts(capsys):
     assert code == 3 and sizes == PUBLIC_LOGS
     doubted = [e["problem_counts"] for e in found["executions"] if e["problem_counts"]]
     assert doubted == [{"nothing-new": 99}, {"nothing-new": 44}]  # receipts that the clocks do not explain
-    assert run_audit(capsys, DATA / "simpledb.log", "--other", "received")[1]["verdict"] == "causal"
+    assert run_audit(capsys, DATA / "simpledb.log", "--other", "received")[1]["executions"][0]["verdict"] == "causal"
     assert all("do not show" in e["notes"][0] for e in found["executions"])
 
 

@@ -88,7 +88,7 @@ def test_an_interrupted_audit_resumes(logs, tmp_path, monkeypatch):
 
 
 def test_an_audit_resumes_only_with_the_same_logs_and_settings(logs, tmp_path, capsys):
-    assert run(["audit", str(logs[2]), "--out", str(tmp_path / "out")]) == 0
+    assert run(["audit", str(logs[2]), "--out", str(tmp_path / "out")]) == 3  # it has only clocks
     assert run(["audit", str(logs[2]), "--out", str(tmp_path / "out"), "--diagrams", "1"]) == 2
     assert run(["audit", str(logs[1]), "--out", str(tmp_path / "out")]) == 2
     assert capsys.readouterr().err.count("holds an audit of other logs or settings") == 2
