@@ -200,13 +200,14 @@ SLOW_MODES = [
     Mode(
         "audit log.csv --sequence offset",
         {"--sequence": "time"},
-        NO_SPARK | NO_PARSER | NO_DIAGRAM | ONE_LOG | ONE_RUN | NO_THOUSANDS,
+        NO_REPLICAS | NO_SPARK | NO_PARSER | NO_DIAGRAM | ONE_LOG | ONE_RUN | NO_THOUSANDS,
     ),
     Mode("audit log.csv --sequence time --follow --key account", only=("--window",)),
     Mode(
         "audit log.csv --sequence offset --follow",
         {"--sequence": "time", "--send": "deliver"},
         NO_DIAGRAM
+        | NO_REPLICAS
         | ONE_LOG
         | NO_THOUSANDS
         | {

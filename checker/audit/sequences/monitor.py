@@ -243,9 +243,8 @@ class SequenceMonitor:
                 self.counts.add_relation(relation)
                 self.counts.has_close_times |= self.rules.compares_clocks and groups.least_clock_gap < self.rules.skew
             if kind := self.rules.classify(comparison, relation):
-                self.counts.is_late_by_one_clock |= kind == REGRESSION and other.get("clock") == seen.record.get(
-                    "clock"
-                )
+                if kind == REGRESSION and self.rules.compares_clocks:
+                    self.counts.is_late_by_one_clock |= other["clock"] == seen.record["clock"]
                 yield build_finding(kind, seen.record, other), comparison.guess
 
     def check_by_time(self) -> SequenceCounts | None:
