@@ -43,6 +43,8 @@ RECHECK_SAMPLE_SIZE = 100
 """This many of the first requests are repeated at the end, and about as many of the later ones."""
 MAELSTROM_REQUESTS_PER_CHILD = 16
 """A Maelstrom node is started anew for each request, so that a few of them already keep a core busy."""
+RESTART_MILLISECONDS = 60_000
+"""The virtual time from the last input of a process until its new life starts."""
 MAX_IDLE_INPUTS = 150
 """After this many inputs in a row, plus n^2, without a send or a delivery, a process is assumed to loop for ever."""
 
@@ -138,6 +140,16 @@ class ReplyCache:
                 if self._roots or not self._drop_refused_stamps(error):
                     raise
         return self._roots[me, processes]
+
+    def start_new_life(self, crashed: Node, life: int) -> Node:
+        """Return the state after another `init`, with a later time than `crashed` and a seed for this `life`."""
+        me, processes, later = crashed.me, crashed.processes, crashed.time + RESTART_MILLISECONDS
+        line = add_stamp(init_line(me, processes), later, seed=me + life * processes)
+        replies: list[bytes] = []
+        self._send_requests([Request(me, None, None, line)], lambda _, reply: replies.append(reply))
+        node = self._node_class(me, processes, None, None, line, self._parse_and_cache(replies[0]))
+        node.time = later
+        return node
 
     def _handle_init_reply(self, processes: int, request: Request, line: bytes) -> None:
         reply = self._parse_and_cache(line)

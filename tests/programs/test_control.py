@@ -313,3 +313,31 @@ def test_control_keeps_node_options(monkeypatch):
     Path("checked.js").write_text("customised; require('./plain.js')")
     monkeypatch.setenv("NODE_OPTIONS", "--require ./mine.js")
     assert check(program=command_of("checked.js random"), processes=2, sends=1).holds
+
+
+DEDUPLICATING_NODE = """
+import json, sys, time, uuid
+
+for event in map(json.loads, sys.stdin):
+    packets, delivered = [], []
+    if event["type"] == "init":
+        me, seen, count = event["me"], set(), 0
+        life = {"uuid": lambda: uuid.uuid4().hex, "time": time.time, "none": lambda: uuid.uuid4() and 0}[sys.argv[1]]()
+    elif event["type"] == "send":
+        count += 1
+        packets = [{"to": to, "body": [f"{me} {life} {count}", event["message"]]} for to in event["to"]]
+    elif event["body"][0] not in seen:
+        seen.add(event["body"][0])
+        delivered = [event["body"][1]]
+    print(json.dumps({"packets": packets, "delivered": delivered}), flush=True)
+"""
+
+
+@sweep
+@pytest.mark.parametrize(("life", "code"), [("uuid", 3), ("time", 3), ("none", 11)])
+def test_ids_that_repeat_only_because_a_restart_repeats_the_seed_and_the_time_are_no_violation(life, code):
+    Path("dedup.py").write_text(DEDUPLICATING_NODE)
+    bounds = {"processes": 2, "sends": 2, "crash": 1, "restart": 1, "timers": 0}
+    result = check(program=f"{PYTHON} dedup.py {life}", property="Delivery", **bounds)
+    assert result.exit_code == code, result
+    assert ("a restarted process gets new random numbers" in " ".join(str(result).split())) == (code == 3)

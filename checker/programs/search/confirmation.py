@@ -6,14 +6,22 @@ and the random numbers were controlled, become notes and warnings of the result.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import replace
+from typing import NamedTuple
 
 from precede.checker.core.external import ProgramError
 from precede.checker.core.problem import Problem
-from precede.checker.core.properties import LIVENESS, depends_on_delivery_order, depends_on_quiescence, property_name
+from precede.checker.core.properties import (
+    LIVENESS,
+    UserProperty,
+    depends_on_delivery_order,
+    depends_on_quiescence,
+    property_name,
+)
 from precede.checker.core.property_records import AGREEMENT, INTEGRITY
-from precede.checker.core.result import Detail, PropertyResult, RestrictionKind, Result
+from precede.checker.core.result import Counterexample, Detail, FaultEvent, PropertyResult, RestrictionKind, Result
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.core.semantics.monitor import Monitor
@@ -39,7 +47,10 @@ UNCONTROLLED_WARNING = (
 OWN_CLOCK_WARNING = "only the time in the program's inputs was controlled, not its own clock"
 RANDOM_NOTE = "the program's random numbers came from one fixed seed for each process; other values were not tried"
 OWN_REPETITION = "a process delivers its own message twice, which only a check with --self at-send can show"
-RESTART_WARNING = "after a restart the program gets the same times and random numbers as before, so its ids may repeat"
+RESTART_NOTE = (
+    "the search repeats the first seed and times after a restart, and the run that then fails does not fail if a "
+    "restarted process gets new random numbers and a later time"
+)
 
 
 def confirm_program_result(result: Result, problem: Problem, program: Program) -> Result:
@@ -52,6 +63,7 @@ def confirm_program_result(result: Result, problem: Problem, program: Program) -
     """
     ends: list[Node] = []  # the last states of the counterexamples
     properties = tuple(_confirm_property(found, problem, program, ends) for found in result.properties)
+    properties = tuple(_confirm_restarts(found, problem, program) for found in properties)
     answers = program.answers
     if ends or (result.verdict == Verdict.HOLDS and answers.is_rechecked):
         answers.recheck_determinism(ends)
@@ -103,8 +115,6 @@ def _qualify_by_control(result: Result, problem: Problem, program: Program) -> R
     warnings += control.select_remarks(remarks, control.PAUSED)
     if control.CONTROLLED not in remarks:
         warnings.append(OWN_CLOCK_WARNING if control.CLOCK in remarks else UNCONTROLLED_WARNING)
-    if result.bounds.restarts and remarks & {control.CLOCK, control.RANDOM}:
-        warnings.append(RESTART_WARNING)
     doubts = list(control.select_remarks(remarks, control.INCOMPLETE))
     if control.BROADCAST in remarks and control.ACKNOWLEDGED not in remarks:
         doubts.append(control.NEVER_ACKNOWLEDGED)
@@ -131,29 +141,16 @@ def _confirm_property(outcome: PropertyResult, problem: Problem, program: Progra
     counterexample = outcome.witness
     if counterexample is None:
         return outcome
-    run, loop = Run(problem.calls, problem.bounds, problem.scenario), LoopMonitor(outcome.name)
-    item = next(item for item in problem.properties if property_name(item) == outcome.name)
-    monitor = Monitor((item,))
-    violated = monitor.wrong_at_start(run)
-    for number, event in enumerate(counterexample.schedule):
-        if number == counterexample.loop:
-            loop.observe(run, None)
-        before = dict(run.locals)
-        try:
-            step = run.take(event)
-        except ImpossibleStep:
-            raise ProgramError(INCOMPLETE_STATE_ERROR.format(outcome.name)) from None
-        violated = monitor.wrong_after(run, before, step)
-        if counterexample.loop is not None and number >= counterexample.loop:
-            loop.observe(run, step)
+    try:
+        run, item, violates_safety, violates_liveness = _replay(counterexample, outcome.name, problem)
+    except ImpossibleStep:
+        raise ProgramError(INCOMPLETE_STATE_ERROR.format(outcome.name)) from None
     ends += [state for state in run.states.values() if isinstance(state, Node)]
-    # A safety property is violated in the last step. Explain it from the replay, with any jumps of the clock.
-    if violated:
+    if violates_safety:  # explain it from the replay, with any jumps of the clock
         fresh = Run(problem.calls, problem.bounds, problem.scenario)
         witness = replay_and_explain(fresh, item, counterexample.schedule)
         return replace(outcome, witness=replace(witness, explanation=witness.explanation + _describe_clocks(run)))
-    # A liveness property is violated if the run is stuck, or goes round a fair loop.
-    if monitor.is_stuck(run) or (counterexample.loop is not None and loop.is_fair_violation(run)):
+    if violates_liveness:
         return outcome
     if outcome.name in LIVENESS and (stopped := run.stopped_timers()):
         note = (
@@ -164,6 +161,56 @@ def _confirm_property(outcome: PropertyResult, problem: Problem, program: Progra
     if program.merge_states:
         raise ProgramError(INCOMPLETE_STATE_ERROR.format(outcome.name))
     return outcome
+
+
+def _confirm_restarts(outcome: PropertyResult, problem: Problem, program: Program) -> PropertyResult:
+    """Withdraw a counterexample that needs a restarted process to draw the same numbers, or to read the same times."""
+    answers = program.answers
+    is_stamp_read = answers.has_stamps and answers.remarks & {control.CLOCK, control.RANDOM}
+    if outcome.witness is None or not is_stamp_read or not problem.bounds.restarts:
+        return outcome
+    with suppress(ImpossibleStep):
+        replay = _replay(outcome.witness, outcome.name, problem, answers.start_new_life)
+        if replay.violates_safety or replay.violates_liveness:
+            return outcome
+    return PropertyResult(outcome.name, Verdict.INCOMPLETE, note=RESTART_NOTE, evaluated=outcome.evaluated)
+
+
+class _Replay(NamedTuple):
+    """The `run` at the end of a counterexample, and how it violates the property `item`."""
+
+    run: Run
+    item: str | UserProperty
+    violates_safety: bool
+    violates_liveness: bool
+
+
+def _replay(
+    counterexample: Counterexample, name: str, problem: Problem, restart: Callable[[Node, int], Node] | None = None
+) -> _Replay:
+    """Take the steps of a counterexample. `restart` gives a restarted process its state. Raises ImpossibleStep."""
+    run, loop = Run(problem.calls, problem.bounds, problem.scenario), LoopMonitor(name)
+    item = next(item for item in problem.properties if property_name(item) == name)
+    monitor = Monitor((item,))
+    violated = monitor.wrong_at_start(run)
+    last_states: dict[int, Node] = {}
+    for number, event in enumerate(counterexample.schedule):
+        if number == counterexample.loop:
+            loop.observe(run, None)
+        before = dict(run.locals)
+        last_states |= {process: state for process, state in run.states.items() if isinstance(state, Node)}
+        step = run.take(event)
+        if restart and isinstance(event, FaultEvent) and event.kind == "restart":
+            state = restart(last_states[event.process], run.faults["restart"])
+            run.locals[event.process] = run.locals[event.process]._replace(state=state)
+        violated = monitor.wrong_after(run, before, step)
+        if counterexample.loop is not None and number >= counterexample.loop:
+            loop.observe(run, step)
+    # Safety is violated in the last step, and liveness if the run is stuck or goes round a fair loop.
+    if violated:
+        return _Replay(run, item, violates_safety=True, violates_liveness=False)
+    is_fair_loop = counterexample.loop is not None and loop.is_fair_violation(run)
+    return _Replay(run, item, violates_safety=False, violates_liveness=bool(monitor.is_stuck(run) or is_fair_loop))
 
 
 def _describe_clocks(run: Run) -> str:
