@@ -15,6 +15,7 @@ from typing import Any
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.check_defaults import find_default_reading
+from precede.checker.core.limits import Limits
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import STATE_SEARCH, Problem
@@ -22,7 +23,6 @@ from precede.checker.core.problem_options import AnyModel
 from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY, SEND_PROGRESS
 from precede.checker.core.result import Result
 from precede.checker.search.dispatch import model_check
-from precede.checker.search.explicit import Limits
 from precede.checker.search.vacuity_checks import add_sending_report
 from precede.checker.support.errors import ConfigurationError, EnvironmentProblem, ModelError, UsageError
 from precede.checker.support.files import read_bytes

@@ -16,6 +16,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Limits
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.packet_sizes import estimate_header, measure_packet
@@ -26,7 +27,6 @@ from precede.checker.core.semantics import Run
 from precede.checker.core.trace import Trace, record_trace
 from precede.checker.core.trace.data import COMPARE_SOURCE
 from precede.checker.search.dispatch import model_check
-from precede.checker.search.explicit import Limits
 from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import Progress
 from precede.models import Fact, Packet

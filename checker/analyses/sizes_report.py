@@ -11,10 +11,11 @@ from typing import Any
 
 from rich.text import Text
 
+from precede.checker.core.causal_past import format_message_id
 from precede.checker.core.job_result import MeasurementResult
 from precede.checker.core.packet_sizes import ESTIMATE_RULES
 from precede.checker.core.problem import Problem
-from precede.checker.core.trace.data import Trace, format_message_id
+from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.recorder import record_trace
 from precede.checker.render.report import describe_bounds, fit_lines, format_table
 from precede.checker.render.run_report import counterexample_lines

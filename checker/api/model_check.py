@@ -39,9 +39,8 @@ from .jobs import library_call
 from .results import Checked, save_other_traces, save_trace
 
 if TYPE_CHECKING:
-    from precede.checker.search.dispatch import Series
     from precede.checker.search.outcome import CheckOutcome
-    from precede.checker.search.series import OnProgress
+    from precede.checker.search.series import OnProgress, SearchSeries
 
 PROVE_HINT = "`precede prove` may cover every bound at once"
 DIRECTED_HINT = "`--search directed` may find a bug sooner"
@@ -187,7 +186,7 @@ def _search_with_fallback(options: CheckOptions, problem: Problem, progress: Pro
 def _run_search(
     options: CheckOptions,
     problem: Problem,
-    series: Series,
+    series: SearchSeries,
     search: Callable[[OnProgress], CheckOutcome],
     on_progress: OnProgress,
     progress: ProgressLine | None,
@@ -219,7 +218,7 @@ def _run_search(
 
 
 def _name_suspected_violations(
-    problem: Problem, series: Series, on_progress: OnProgress, line: ProgressLine
+    problem: Problem, series: SearchSeries, on_progress: OnProgress, line: ProgressLine
 ) -> OnProgress:
     """Extend `on_progress` so that a slow check of a program names each violation that its search has met.
 

@@ -1,6 +1,6 @@
 """Measures how the number of states and the time of a check grow with the bound on sends (`bench --sends 1..5`).
 
-Each of the `ENGINES` checks the same model with more and more sends, in a process of its own.
+Each engine checks the same model with more and more sends, in a process of its own.
 """
 
 from __future__ import annotations
@@ -15,8 +15,6 @@ from precede.checker.support.progress import format_bytes
 from precede.checker.support.verdicts import Verdict
 from . import measurement as benchmark
 from .measurement import run_child
-
-ENGINES = ("histories", "histories by symmetry", "states", "tlc")
 
 
 @dataclass(frozen=True)

@@ -24,131 +24,75 @@ from precede.checker.support.hooks import (
     problem_parsers,
     program_checkers,
 )
-from precede.checker.support.version import VERSION as __version__
+from precede.checker.support.version import VERSION
 
 if TYPE_CHECKING:
-    from precede.checker.analyses.ablation_report import AblationReport
-    from precede.checker.analyses.comparison_report import ComparisonReport
-    from precede.checker.api.ablation import ablate
-    from precede.checker.api.assumption_table import AssumptionsReport, assumptions
-    from precede.checker.api.benchmarks import bench
-    from precede.checker.api.claim_proofs import prove_claims
-    from precede.checker.api.comparison import compare
-    from precede.checker.api.cost_comparison import study_compare
-    from precede.checker.api.exploration import explore
-    from precede.checker.api.live_run import LiveRunResult, run
-    from precede.checker.api.log_audit import audit
-    from precede.checker.api.minimality_check import minimal
-    from precede.checker.api.model_check import check
-    from precede.checker.api.paper_study import study, study_claims
-    from precede.checker.api.proof import Theorem, prove
-    from precede.checker.api.results import Checked
-    from precede.checker.api.shrinking import shrink
-    from precede.checker.api.simulation import simulate
-    from precede.checker.api.sql_query import query
-    from precede.checker.api.throughput import ThroughputReport, study_throughput
-    from precede.checker.api.tlc_check import tlc
-    from precede.checker.api.tlc_manifest import ManifestReport, tlc_all
-    from precede.checker.api.trace_replay import replay, validate
-    from precede.checker.audit.output.report import AuditResult
-    from precede.checker.benchmarks.reports import BenchReport
-    from precede.checker.core.bounds import Bounds
-    from precede.checker.core.job_result import JobResult
-    from precede.checker.core.trace import read_trace
-    from precede.checker.core.trace.replay import ReplayResult
-    from precede.checker.headers.result import HeaderResult
-    from precede.checker.output.demo import DemoResult, demo
-    from precede.checker.papers.claim_check import ClaimsReport, claims
-    from precede.checker.prover.claim_proofs import ClaimProofs
-    from precede.checker.prover.minimality_result import MinimalityResult
-    from precede.checker.prover.smtlib import export_claims
-    from precede.checker.replicas.assumptions import ReplicaAssumptions
-    from precede.checker.search.directed.minimization import ShrinkResult
-    from precede.checker.simulation.compare.report import LoadComparison
-    from precede.checker.simulation.local_runs import SimulationResult
-    from precede.checker.simulation.study.report import StudyReport
-    from precede.checker.spark.explore.queries import QueryResult
-    from precede.checker.support.errors import (
-        ConfigurationError,
-        EnvironmentProblem,
-        ModelError,
-        PropertyError,
-        SpecificationError,
-        UsageError,
-    )
-    from precede.checker.support.stop_reason import StopReason
-    from precede.checker.tlc.cross_check.outcome import CrossCheck
-    from precede.checker.tlc.cross_check.trace_validation import ValidationResult
-    from precede.checker.tlc.specs.spec_result import SpecResult
-    from precede.checker.tlc.traces.tla_trace import TlaTrace, read_tla_trace
-    from precede.models.errors import PrecedeError
+    from precede.checker.analyses.ablation_report import AblationReport as AblationReport
+    from precede.checker.analyses.comparison_report import ComparisonReport as ComparisonReport
+    from precede.checker.api.ablation import ablate as ablate
+    from precede.checker.api.assumption_table import AssumptionsReport as AssumptionsReport
+    from precede.checker.api.assumption_table import assumptions as assumptions
+    from precede.checker.api.benchmarks import bench as bench
+    from precede.checker.api.claim_proofs import prove_claims as prove_claims
+    from precede.checker.api.comparison import compare as compare
+    from precede.checker.api.cost_comparison import study_compare as study_compare
+    from precede.checker.api.exploration import explore as explore
+    from precede.checker.api.live_run import LiveRunResult as LiveRunResult
+    from precede.checker.api.live_run import run as run
+    from precede.checker.api.log_audit import audit as audit
+    from precede.checker.api.minimality_check import minimal as minimal
+    from precede.checker.api.model_check import check as check
+    from precede.checker.api.paper_study import study as study
+    from precede.checker.api.paper_study import study_claims as study_claims
+    from precede.checker.api.proof import Theorem as Theorem
+    from precede.checker.api.proof import prove as prove
+    from precede.checker.api.results import Checked as Checked
+    from precede.checker.api.shrinking import shrink as shrink
+    from precede.checker.api.simulation import simulate as simulate
+    from precede.checker.api.sql_query import query as query
+    from precede.checker.api.throughput import ThroughputReport as ThroughputReport
+    from precede.checker.api.throughput import study_throughput as study_throughput
+    from precede.checker.api.tlc_check import tlc as tlc
+    from precede.checker.api.tlc_manifest import ManifestReport as ManifestReport
+    from precede.checker.api.tlc_manifest import tlc_all as tlc_all
+    from precede.checker.api.trace_replay import replay as replay
+    from precede.checker.api.trace_replay import validate as validate
+    from precede.checker.audit.output.report import AuditResult as AuditResult
+    from precede.checker.benchmarks.reports import BenchReport as BenchReport
+    from precede.checker.core.bounds import Bounds as Bounds
+    from precede.checker.core.job_result import JobResult as JobResult
+    from precede.checker.core.trace import read_trace as read_trace
+    from precede.checker.core.trace.replay import ReplayResult as ReplayResult
+    from precede.checker.headers.result import HeaderResult as HeaderResult
+    from precede.checker.output.demo import DemoResult as DemoResult
+    from precede.checker.output.demo import demo as demo
+    from precede.checker.papers.claim_check import ClaimsReport as ClaimsReport
+    from precede.checker.papers.claim_check import claims as claims
+    from precede.checker.prover.claim_proofs import ClaimProofs as ClaimProofs
+    from precede.checker.prover.minimality_result import MinimalityResult as MinimalityResult
+    from precede.checker.prover.smtlib import export_claims as export_claims
+    from precede.checker.replicas.assumptions import ReplicaAssumptions as ReplicaAssumptions
+    from precede.checker.search.directed.minimization import ShrinkResult as ShrinkResult
+    from precede.checker.simulation.compare.report import LoadComparison as LoadComparison
+    from precede.checker.simulation.local_runs import SimulationResult as SimulationResult
+    from precede.checker.simulation.study.report import StudyReport as StudyReport
+    from precede.checker.spark.explore.queries import QueryResult as QueryResult
+    from precede.checker.support.errors import ConfigurationError as ConfigurationError
+    from precede.checker.support.errors import EnvironmentProblem as EnvironmentProblem
+    from precede.checker.support.errors import ModelError as ModelError
+    from precede.checker.support.errors import PropertyError as PropertyError
+    from precede.checker.support.errors import SpecificationError as SpecificationError
+    from precede.checker.support.errors import UsageError as UsageError
+    from precede.checker.support.stop_reason import StopReason as StopReason
+    from precede.checker.tlc.cross_check.outcome import CrossCheck as CrossCheck
+    from precede.checker.tlc.cross_check.trace_validation import ValidationResult as ValidationResult
+    from precede.checker.tlc.specs.spec_result import SpecResult as SpecResult
+    from precede.checker.tlc.traces.tla_trace import TlaTrace as TlaTrace
+    from precede.checker.tlc.traces.tla_trace import read_tla_trace as read_tla_trace
+    from precede.models.errors import PrecedeError as PrecedeError
 
-__all__ = [
-    "AblationReport",
-    "AssumptionsReport",
-    "AuditResult",
-    "BenchReport",
-    "Bounds",
-    "Checked",
-    "ClaimProofs",
-    "ClaimsReport",
-    "ComparisonReport",
-    "ConfigurationError",
-    "CrossCheck",
-    "DemoResult",
-    "EnvironmentProblem",
-    "HeaderResult",
-    "JobResult",
-    "LiveRunResult",
-    "LoadComparison",
-    "ManifestReport",
-    "MinimalityResult",
-    "ModelError",
-    "PrecedeError",
-    "PropertyError",
-    "QueryResult",
-    "ReplayResult",
-    "ReplicaAssumptions",
-    "ShrinkResult",
-    "SimulationResult",
-    "SpecResult",
-    "SpecificationError",
-    "StopReason",
-    "StudyReport",
-    "Theorem",
-    "ThroughputReport",
-    "TlaTrace",
-    "UsageError",
-    "ValidationResult",
-    "__version__",
-    "ablate",
-    "assumptions",
-    "audit",
-    "bench",
-    "check",
-    "claims",
-    "compare",
-    "demo",
-    "explore",
-    "export_claims",
-    "minimal",
-    "prove",
-    "prove_claims",
-    "query",
-    "read_tla_trace",
-    "read_trace",
-    "replay",
-    "run",
-    "shrink",
-    "simulate",
-    "study",
-    "study_claims",
-    "study_compare",
-    "study_throughput",
-    "tlc",
-    "tlc_all",
-    "validate",
-]
+
+__version__ = VERSION
 
 _MODULES = {
     "AblationReport": "analyses.ablation_report",
@@ -216,7 +160,7 @@ _MODULES = {
     "validate": "api.trace_replay",
 }
 """For each public name, the module below `precede.checker` that defines it. The imports above are for type checkers
-only; at run time `_load` imports a module when one of its names is first used.
+only, to which `as` marks a name as public; at run time `_load` imports a module when one of its names is first used.
 """
 
 
@@ -228,12 +172,12 @@ def _load(name: str) -> Any:
     return value
 
 
-if not TYPE_CHECKING:  # a type checker would accept any name
+if not TYPE_CHECKING:  # a type checker would accept any name, and cannot compute the list
     __getattr__ = _load
+    __all__ = sorted([*_MODULES, "__version__"])
 
-
-def __dir__() -> list[str]:
-    return sorted(__all__)
+    def __dir__() -> list[str]:
+        return __all__
 
 
 def _render_html(value: Any) -> str:

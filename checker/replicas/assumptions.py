@@ -23,7 +23,7 @@ from precede.checker.support.stop_reason import is_interrupt
 from precede.checker.support.verdicts import Verdict
 from .check import ReplicaOptions
 from .problem import ReplicaProblem
-from .search import check_replicas
+from .search.outcome import check_replicas
 
 FAULTS: dict[str, dict[str, Any]] = {"": {}, "duplicate": {"duplicates": 1}, "reload": {"reloads": 1}}
 """The rows of the table. A loss of an update is no row, since every run already has updates that have not arrived."""

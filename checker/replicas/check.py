@@ -26,8 +26,8 @@ from .class_source import remember_checked
 from .instances import Replicas
 from .problem import ReplicaProblem, build_replica_problem
 from .protocol import Interface
-from .search import ReplicaOutcome
 from .search.known import read_known
+from .search.outcome import ReplicaOutcome
 from .search.sampling import SamplingOptions
 from .search.strategies import add_random_runs, check_all_runs, check_random_runs, check_within_limits
 from .source import ReplicaClass, open_source

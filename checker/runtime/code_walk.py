@@ -30,6 +30,7 @@ from typing import Any
 from precede.checker.imports.namespaces import is_module, look_up, read_namespace
 from precede.checker.imports.records import RECORDS
 from precede.models import Message, Model, Packet, Signal, Step
+from precede.models.attribute_uses import nested_code
 from precede.models.introspection import ANNOTATION_FUNCTIONS, read_global
 from .sources import Sources, remove_comprehensions
 
@@ -162,7 +163,7 @@ class CodeWalk:
         _add_unique(self.constants, self._name_function(function), function)
         if not is_method:
             self.definitions.append(function)
-        codes = list(_walk_code(function.__code__))
+        codes = list(nested_code(function.__code__))
         # All code inside the function, except for that of comprehensions, which has names such as "<listcomp>".
         inner = [code for code in codes[1:] if code.co_name == "<lambda>" or not code.co_name.startswith("<")]
         for name, code in self._name_inner_functions(inner, function):
@@ -273,7 +274,7 @@ class RecompiledWalk(UserWalk):
     """Finds the definitions and scalars that `UserWalk` would find with the opposite setting of `python -O`."""
 
     def _list_variables(self, function: FunctionType, codes: list[CodeType]) -> Iterator[tuple[str, Any]]:
-        return super()._list_variables(function, list(_walk_code(self._sources.recompile(function))))
+        return super()._list_variables(function, list(nested_code(self._sources.recompile(function))))
 
 
 class EagerWalk(UserWalk):
@@ -336,13 +337,6 @@ def _list_functions(member: Any) -> list[FunctionType]:
 @lru_cache(maxsize=1024)
 def _list_operands(code: CodeType, operations: tuple[str, ...]) -> list[str]:
     return [each.argval for each in dis.get_instructions(code) if each.opname in operations]
-
-
-def _walk_code(code: CodeType) -> Iterator[CodeType]:
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _walk_code(constant)
 
 
 def _add_unique(table: dict[str, Any], name: str, value: Any) -> None:

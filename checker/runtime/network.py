@@ -80,7 +80,6 @@ class Network:
         self._server: asyncio.Server | None = None
         self._is_closed = False
         self._problems = _ProblemLog(endpoints.me)
-        self.written_bytes = 0
         self.is_paused = False
         """Whether the core gets only the greetings of handshakes, until `resume`."""
 
@@ -151,7 +150,6 @@ class Network:
         if connection.writer.is_closing():  # the next connection resends
             return
         connection.write(frame)
-        self.written_bytes += len(frame)
         is_slow = connection.writer.transport.get_write_buffer_size() > MAX_UNWRITTEN_BYTES
         if is_slow and connection not in self._draining:
             self._draining.add(connection)

@@ -4,8 +4,8 @@
   hold with, say, 4. No time is left by then, so the check pauses now and then for the small searches (`_Schedule`).
 - `check_deepest_bound`: checks 1, 2, ... sends until a limit stops it.
 
-Both work for models, programs and replicas. A run with few sends is also a run within any larger bound, so a
-counterexample from a small search is valid for the whole problem.
+Both work for models and programs. A run with few sends is also a run within any larger bound, so a counterexample
+from a small search is valid for the whole problem.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from math import inf
-from typing import Any, cast
+from typing import cast
 
 from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.problem import AUTO_SECONDS
@@ -27,16 +27,8 @@ from precede.checker.support.portable import current_memory, free_memory, releas
 from precede.checker.support.progress import Progress, ProgressLine, counted, format_progress
 from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt
 from precede.checker.support.verdicts import Verdict
-from .series import (
-    NO_PROGRESS,
-    REPEAT_FACTOR,
-    TIME_SHARE,
-    OnProgress,
-    Outcome,
-    SearchSeries,
-    SmallSearch,
-    extrapolate_count,
-)
+from .outcome import CheckOutcome
+from .series import NO_PROGRESS, REPEAT_FACTOR, TIME_SHARE, OnProgress, SearchSeries, SmallSearch, extrapolate_count
 
 FIRST_PAUSE = 6.0
 """Seconds until a check first pauses for small searches, unless a quarter of its time limit is less."""
@@ -50,8 +42,8 @@ LIMIT_STOPS = (StopReason.TIME_LIMIT, StopReason.STATE_LIMIT, StopReason.MEMORY,
 
 
 def check_with_smaller_bounds(
-    check: Callable[[OnProgress], Outcome], series: SearchSeries[Outcome], on_progress: OnProgress = None
-) -> Outcome:
+    check: Callable[[OnProgress], CheckOutcome], series: SearchSeries, on_progress: OnProgress = None
+) -> CheckOutcome:
     """Run `check`. If a limit or Ctrl-C leaves it incomplete, add what the `series` of its problem has found."""
     schedule = _Schedule(series, on_progress)
     outcome = check(schedule)
@@ -66,16 +58,16 @@ def check_with_smaller_bounds(
     # If small searches have found violations, report those of the search that violates the most properties.
     violated = [small for small in series.searches if small.result.verdict == Verdict.VIOLATED]
     if not violated:
-        return _with_result(outcome, result)
+        return replace(outcome, result=result)
     small = max(violated, key=lambda small: sum(p.verdict == Verdict.VIOLATED for p in small.result.properties))
     found = {p.name: p for p in small.result.properties if p.verdict == Verdict.VIOLATED}
     # The counts of a small search are those of another bound, so only its verdicts and runs are taken.
     properties = tuple(replace(found[p.name], counts=p.counts) if p.name in found else p for p in result.properties)
-    note = f"the violation was found by a search with {_describe_sends(small.result)}"
+    note = f"the violation was found by a search with {counted(small.sends, 'send')}"
     # A run with more sends may have fewer steps. The small search's outcome has the problem on which the run is
     # replayed.
     result = replace(result, properties=properties, shortest=False, notes=(*result.notes, note))
-    return _with_result(small.outcome, result)
+    return replace(small.outcome, result=result)
 
 
 class _Schedule:
@@ -85,7 +77,7 @@ class _Schedule:
     get up to half of that limit. One pause comes halfway to the memory limit, since a program's replies stay cached.
     """
 
-    def __init__(self, series: SearchSeries[Any], on_progress: OnProgress) -> None:
+    def __init__(self, series: SearchSeries, on_progress: OnProgress) -> None:
         self._series = series
         self._on_progress = on_progress
         self._time_limit = series.limits.seconds or inf
@@ -176,7 +168,7 @@ class _Schedule:
         return needed <= seconds and (needed <= TIME_SHARE * total or total > self._time_limit)
 
 
-def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress = None) -> Outcome:
+def check_deepest_bound(series: SearchSeries, on_progress: OnProgress = None) -> CheckOutcome:
     """Check 1, 2, ... sends until a violation or a limit, and return the outcome for the last finished bound.
 
     After Ctrl-C, or if no bound was finished, it is the incomplete outcome of the bound that was being searched. Raises
@@ -188,7 +180,7 @@ def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress =
     memory = limits.memory_bytes or current_memory() + int(AUTO_MEMORY_SHARE * free_memory())
     # One monitor holds the time limit for the whole series. A nested search stops when that does.
     nested = replace(limits, seconds=None, memory_bytes=memory, is_nested=True)
-    last: SmallSearch[Outcome] | None = None
+    last: SmallSearch | None = None
     reason = "no larger bound is possible"
     with LimitMonitor(limits, None) as watch:
         try:
@@ -196,12 +188,12 @@ def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress =
                 small = series.search(sends, series.engine, nested, on_progress)
                 result = small.result
                 if result.verdict == Verdict.VIOLATED:
-                    return _with_result(small.outcome, replace(result, auto_stopped="a violation was found"))
+                    return replace(small.outcome, result=replace(result, auto_stopped="a violation was found"))
                 if not small.is_finished and (last is None or is_interrupt(result.stopped)):
                     result = replace(result, completed=_find_completed(series), auto_stopped=result.stopped)
-                    return _with_result(small.outcome, result)
+                    return replace(small.outcome, result=result)
                 if not small.is_finished:
-                    reason = f"with {_describe_sends(result)}, {result.stopped or 'the search was left open'}"
+                    reason = f"with {counted(sends, 'send')}, {result.stopped or 'the search was left open'}"
                     break
                 last = small
                 # The model refuses further sends: no run has as many as this bound allows.
@@ -214,7 +206,7 @@ def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress =
             # A larger bound may be refused or hang where a smaller one was fine. The answer for that one stands.
             if last is None or is_interrupt(watch.reason):
                 raise
-            reason = f"with {_describe_sends(last.result, more=1)}, {watch.reason or error}"
+            reason = f"with {counted(last.sends + 1, 'send')}, {watch.reason or error}"
         watch.finished = True
     assert last is not None
     result = replace(downgrade_single_send(last.result), auto_stopped=reason)
@@ -224,10 +216,10 @@ def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress =
             small.result for small in reversed(series.list_finished()[1:]) if small.result.verdict == Verdict.HOLDS
         )
         result = replace(result, completed=next(holding, None))
-    return _with_result(last.outcome, result)
+    return replace(last.outcome, result=result)
 
 
-def show_progress(series: SearchSeries[Any], line: ProgressLine | None) -> OnProgress:
+def show_progress(series: SearchSeries, line: ProgressLine | None) -> OnProgress:
     """Return a callback that shows progress on `line`, and names the bound while a small search runs."""
     if line is None:
         return None
@@ -239,7 +231,7 @@ def show_progress(series: SearchSeries[Any], line: ProgressLine | None) -> OnPro
     return show
 
 
-def _find_completed(series: SearchSeries[Any]) -> Result | None:
+def _find_completed(series: SearchSeries) -> Result | None:
     """Return the result for the largest finished bound; of several, the one that leaves the least open."""
 
     def rank(result: Result) -> tuple[int, int]:
@@ -247,11 +239,3 @@ def _find_completed(series: SearchSeries[Any]) -> Result | None:
 
     best = max((small.result for small in series.searches if small.is_finished), key=rank, default=None)
     return best and downgrade_single_send(best)
-
-
-def _describe_sends(result: Result, more: int = 0) -> str:
-    return counted(result.bounds.sends + more, "operation" if result.engine == "replicas" else "send")
-
-
-def _with_result(outcome: Outcome, result: Result) -> Outcome:
-    return cast(Outcome, replace(cast(Any, outcome), result=result))

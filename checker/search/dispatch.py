@@ -84,10 +84,8 @@ SHORT_SEARCH_STATES = 50_000
 FAILING_RUN_STATES = 2_000_000
 """When histories find that a model or property fails: the number of global states to search for a run that shows it."""
 
-Series = SearchSeries[CheckOutcome]
 
-
-def model_check(problem: Problem, on_progress: OnProgress = None, series: Series | None = None) -> Result:
+def model_check(problem: Problem, on_progress: OnProgress = None, series: SearchSeries | None = None) -> Result:
     """Check the properties of a problem with the requested engine, or with the most suitable one.
 
     docs/internals/histories.md explains how `auto` chooses; it reads and extends the problem's `series`. Raises
@@ -107,20 +105,20 @@ def model_check(problem: Problem, on_progress: OnProgress = None, series: Series
         raise
 
 
-def check_problem(problem: Problem, on_progress: OnProgress = None, series: Series | None = None) -> CheckOutcome:
+def check_problem(problem: Problem, on_progress: OnProgress = None, series: SearchSeries | None = None) -> CheckOutcome:
     """Run `model_check`, then look for blocked senders. Raises the errors of `model_check`."""
     result = add_sending_report(problem, model_check(problem, on_progress, series), on_progress)
     return CheckOutcome(problem, replace(result, notes=(*result.notes, *problem.notes)))
 
 
-def _check_properties(problem: Problem, on_progress: OnProgress, series: Series) -> CheckOutcome:
+def _check_properties(problem: Problem, on_progress: OnProgress, series: SearchSeries) -> CheckOutcome:
     """Run `model_check` alone, without the search for blocked senders that `check_problem` adds."""
     return CheckOutcome(problem, model_check(problem, on_progress, series))
 
 
 def build_series(
-    problem: Problem, check: Callable[[Problem, OnProgress, Series], CheckOutcome] = _check_properties
-) -> Series:
+    problem: Problem, check: Callable[[Problem, OnProgress, SearchSeries], CheckOutcome] = _check_properties
+) -> SearchSeries:
     """Return the empty series of small searches of a problem. Each will be made by `check`."""
 
     def run(sends: int, engine: str, limits: Limits, on_progress: OnProgress) -> CheckOutcome:
@@ -135,7 +133,7 @@ def build_series(
         return check(replace(problem, calls=calls, bounds=bounds, search=search, limits=limits), on_progress, series)
 
     # `run` refers to this variable, so that a small search shares the series with the check itself.
-    series: Series = SearchSeries(run, problem.bounds, problem.limits or Limits(), problem.search.engine)
+    series = SearchSeries(run, problem.bounds, problem.limits or Limits(), problem.search.engine)
     return series
 
 
@@ -151,7 +149,7 @@ class Engines:
     """The searches that `programs.search` asks for. They stay within the limits of the problem that they get."""
 
     on_progress: OnProgress
-    series: Series
+    series: SearchSeries
 
     def search(self, problem: Problem) -> Result:
         """Run the requested engine, or the most suitable one."""
@@ -165,7 +163,7 @@ class Engines:
 
 
 @retry_with_forwarding
-def _choose_engine_and_search(problem: Problem, on_progress: OnProgress, series: Series) -> Result:
+def _choose_engine_and_search(problem: Problem, on_progress: OnProgress, series: SearchSeries) -> Result:
     """Run the requested engine. For `auto`, choose by the kind of problem and its estimated size."""
     search = problem.search
     if search.engine == "histories" and search.order != "bfs":
@@ -200,7 +198,7 @@ def _choose_engine_and_search(problem: Problem, on_progress: OnProgress, series:
 class _EngineRunner:
     """Runs several searches, one after another, within the time and state limits of one problem."""
 
-    def __init__(self, limits: Limits, on_progress: OnProgress, series: Series) -> None:
+    def __init__(self, limits: Limits, on_progress: OnProgress, series: SearchSeries) -> None:
         self.limits = limits
         self.series = series
         self.on_progress = on_progress
@@ -300,7 +298,7 @@ class _EngineRunner:
             raise
         return self._account_for(result)
 
-    def run_trial(self, sends: int, max_states: int) -> SmallSearch[CheckOutcome]:
+    def run_trial(self, sends: int, max_states: int) -> SmallSearch:
         """Return the series' search of global states with `sends` sends, which visits about `max_states` at most."""
         started = search_time()
         try:
@@ -388,7 +386,7 @@ def _run_states_then_faster_engine(problem: Problem, engines: _EngineRunner) -> 
     return search_states(problem, engines.run_states, first)
 
 
-def _needs_no_first_search(problem: Problem, series: Series) -> bool:
+def _needs_no_first_search(problem: Problem, series: SearchSeries) -> bool:
     """Return whether to skip the short search of global states that precedes the choice of an engine.
 
     It is skipped for a model that is not direct, if histories would not be faster and no smaller bound has a violation.

@@ -31,10 +31,9 @@ from precede.checker.support.clock import search_time
 from precede.checker.support.errors import PrecedeError, Stop
 from precede.checker.support.progress import Progress, ProgressLine, text_callback
 from precede.checker.support.verdicts import Verdict
-from .dispatch import Series
 from .outcome import CheckOutcome
 from .reach import WorkShare
-from .series import UNREPEATABLE_STOPS, OnProgress
+from .series import UNREPEATABLE_STOPS, OnProgress, SearchSeries
 
 if TYPE_CHECKING:
     from .directed.search import GuidedSearch
@@ -66,7 +65,7 @@ class Sampler:
     def __init__(
         self,
         problem: Problem,
-        series: Series,
+        series: SearchSeries,
         is_auto: bool,
         is_named: bool,
         line: ProgressLine | None = None,

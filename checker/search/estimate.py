@@ -19,12 +19,10 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.property_records import DELIVERY
 from precede.checker.support.portable import free_memory, use_workers
 from precede.checker.support.progress import Progress, counted, format_bytes
-from .dispatch import Series, build_series, copy_program
+from .dispatch import build_series, copy_program
 from .histories.applicability import count_choices
-from .series import REPEAT_FACTOR, TIME_SHARE, extrapolate_count
+from .series import REPEAT_FACTOR, TIME_SHARE, SearchSeries, extrapolate_count
 from .speed_meter import SpeedMeter
-
-__all__ = ["Forecast"]
 
 FIRST_DELAY = 5.0
 """Seconds of measured searching before the first estimate. A shorter search pays nothing."""
@@ -222,7 +220,7 @@ class Forecast:
     problem's series of small searches, if others use it too.
     """
 
-    def __init__(self, question: Problem, say: Callable[[str], None], series: Series | None = None) -> None:
+    def __init__(self, question: Problem, say: Callable[[str], None], series: SearchSeries | None = None) -> None:
         self.reported: Estimate | None = None
         """The estimate that was last reported for the running search."""
         self._problem = question

@@ -19,7 +19,7 @@ from precede.checker.support.errors import PrecedeError
 from precede.checker.support.portable import current_memory, free_memory, use_workers
 from precede.checker.support.progress import Progress
 from .deepening import HOPELESS_FACTOR
-from .dispatch import SHORT_SEARCH_STATES, Series
+from .dispatch import SHORT_SEARCH_STATES
 from .estimate import (
     BASE_ERROR,
     COSTS,
@@ -31,7 +31,7 @@ from .estimate import (
     measure_progress,
 )
 from .histories.applicability import count_choices
-from .series import TIME_SHARE
+from .series import TIME_SHARE, SearchSeries
 from .work import WORK_PER_SECOND, measure_work, predict_work, weigh_counts
 
 HEAD_START = 2_500
@@ -61,7 +61,7 @@ class Outlook(NamedTuple):
 class WorkShare:
     """Counts the work of a problem's search, or with `is_auto` of those of its `series`."""
 
-    def __init__(self, problem: Problem, series: Series, is_auto: bool) -> None:
+    def __init__(self, problem: Problem, series: SearchSeries, is_auto: bool) -> None:
         self._problem, self._series, self._is_auto = problem, series, is_auto
         self.is_long = self._has_run_trials = False
         self.may_be_near_end = False
@@ -132,7 +132,7 @@ class WorkShare:
         return len(trials) == 2 and predict_work([trial.outcome for trial in trials], series.max_sends) >= LONG_WORK
 
 
-def is_next_bound_long(series: Series) -> bool:
+def is_next_bound_long(series: SearchSeries) -> bool:
     """Return whether the bound that `--sends auto` has begun is expected to take seconds.
 
     A third of `LONG_WORK` is enough, since all larger bounds follow.
@@ -141,7 +141,7 @@ def is_next_bound_long(series: Series) -> bool:
     return bool(finished) and predict_work(finished, len(finished) + 1) >= LONG_WORK / 3
 
 
-def estimate_outlook(problem: Problem, series: Series, engine: str, sends: int, allowance: float) -> Outlook:
+def estimate_outlook(problem: Problem, series: SearchSeries, engine: str, sends: int, allowance: float) -> Outlook:
     """Estimate the search by `engine` of all runs with so many `sends`, from smaller searches.
 
     Each may take the work `allowance`. A wrong "hopeless" would make a check ten times slower, so the estimate must be
@@ -161,7 +161,7 @@ def estimate_outlook(problem: Problem, series: Series, engine: str, sends: int, 
     return Outlook(least_work, f"the search is not expected to end within {limit} ({advice})")
 
 
-def _measure_small_searches(problem: Problem, series: Series, engine: str, allowance: float) -> list[SearchSize]:
+def _measure_small_searches(problem: Problem, series: SearchSeries, engine: str, allowance: float) -> list[SearchSize]:
     """Search with 1, 2, ... sends, and return the sizes. Stop before a search whose work should exceed `allowance`.
 
     Larger searches that the series already has are ignored, because elapsed time decided whether they ran.
@@ -182,7 +182,7 @@ def _measure_small_searches(problem: Problem, series: Series, engine: str, allow
     return sizes
 
 
-def _find_exceeded_limit(problem: Problem, series: Series, size: SearchSize, speed_up: float = 1) -> str | None:
+def _find_exceeded_limit(problem: Problem, series: SearchSeries, size: SearchSize, speed_up: float = 1) -> str | None:
     """Name a limit that a search of this size exceeds. `speed_up` allows for a faster computer under a time limit."""
     limits, seconds = series.limits, weigh_counts(problem.calls, *size) / WORK_PER_SECOND
     if seconds > speed_up * (limits.seconds or inf):

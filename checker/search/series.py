@@ -12,7 +12,6 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from math import inf
-from typing import Generic, Protocol, TypeVar
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import Limits
@@ -23,6 +22,7 @@ from precede.checker.support.errors import PrecedeError
 from precede.checker.support.portable import release_memory
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import StopReason
+from .outcome import CheckOutcome
 
 OnProgress = Callable[[Progress], None] | None
 NO_PROGRESS = Progress(states=0, transitions=0, frontier=0, depth=0, seconds=0.0, memory_bytes=0)
@@ -38,19 +38,8 @@ RETRY_FACTOR = 2
 """A search that ran out of time is started again only with this many times the time."""
 
 
-class HasResult(Protocol):
-    """The outcome of a check of a model or of replicas: a dataclass with the field `result`."""
-
-    @property
-    def result(self) -> Result:
-        """The verdicts and counts."""
-
-
-Outcome = TypeVar("Outcome", bound=HasResult)
-
-
 @dataclass(frozen=True)
-class SmallSearch(Generic[Outcome]):
+class SmallSearch:
     """One search of the series. `engine` and `max_states` are what was asked for.
 
     `peaks` has the final counts of each engine that took part, by `Progress.engine`.
@@ -59,7 +48,7 @@ class SmallSearch(Generic[Outcome]):
     sends: int
     engine: str
     max_states: int | None
-    outcome: Outcome
+    outcome: CheckOutcome
     peaks: dict[str, Progress]
 
     @property
@@ -74,20 +63,20 @@ class SmallSearch(Generic[Outcome]):
         return result.complete or (result.exhaustive and result.stop_reason in (None, StopReason.OTHER))
 
 
-class SearchSeries(Generic[Outcome]):
+class SearchSeries:
     """The small searches of a problem with these `bounds` and `limits`, for which the user has chosen `engine`.
 
     `run` checks the problem with other sends, another engine and other limits.
     """
 
     def __init__(
-        self, run: Callable[[int, str, Limits, OnProgress], Outcome], bounds: Bounds, limits: Limits, engine: str
+        self, run: Callable[[int, str, Limits, OnProgress], CheckOutcome], bounds: Bounds, limits: Limits, engine: str
     ) -> None:
         self.max_sends = min(bounds.sends, bounds.processes * bounds.per_process)
         """The most sends of a run of the problem itself."""
         self.limits = limits
         self.engine = engine
-        self.searches: list[SmallSearch[Outcome]] = []
+        self.searches: list[SmallSearch] = []
         self.failed_sends: int | None = None
         """The bound at which `extend` has met an error of the model, the program or a property."""
         self.extension_seconds = 0.0
@@ -101,7 +90,7 @@ class SearchSeries(Generic[Outcome]):
         self._retry_seconds: dict[tuple[int, str], float] = {}
         """For the sends and engine of a search that `extend` has tried: it needs more time than this to try again."""
 
-    def find(self, sends: int, engine: str, max_states: int | None) -> SmallSearch[Outcome] | None:
+    def find(self, sends: int, engine: str, max_states: int | None) -> SmallSearch | None:
         """Return an earlier search that makes this one needless; None if there is none."""
         for known in self.searches:
             is_same = (known.engine, known.max_states) == (engine, max_states)
@@ -110,7 +99,7 @@ class SearchSeries(Generic[Outcome]):
                 return known
         return None
 
-    def search(self, sends: int, engine: str, limits: Limits, on_progress: OnProgress) -> SmallSearch[Outcome]:
+    def search(self, sends: int, engine: str, limits: Limits, on_progress: OnProgress) -> SmallSearch:
         """Return the search with `sends` sends by `engine`, and run it unless it is known. Raises a PrecedeError."""
         if (known := self.find(sends, engine, limits.states)) is not None:
             return known
@@ -132,7 +121,7 @@ class SearchSeries(Generic[Outcome]):
         self.searches.append(SmallSearch(sends, engine, limits.states, outcome, peaks))
         return self.searches[-1]
 
-    def list_finished(self, engine: str = "") -> list[SmallSearch[Outcome]]:
+    def list_finished(self, engine: str = "") -> list[SmallSearch]:
         """Return the finished searches with 1, 2, ... sends in which `engine`, or any engine, took part."""
         found = {s.sends: s for s in self.searches if s.is_finished and (not engine or engine in s.peaks)}
         return [found[sends] for sends in itertools.takewhile(found.__contains__, itertools.count(1))]

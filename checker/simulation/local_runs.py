@@ -269,8 +269,9 @@ def require_pure(loaded: LoadedModel, load: Workload) -> None:
     """
     if loaded.built_in or isinstance(loaded.model, ExternalProgram):
         return
+    from precede.checker.core.limits import Limits
     from precede.checker.core.model_calls import ModelCalls
-    from precede.checker.search.explicit import Limits, explore
+    from precede.checker.search.explicit import explore
 
     bounds = Bounds(processes=min(load.processes, 3), sends=3, dests=load.load, channel=load.channel)
     try:

@@ -138,8 +138,9 @@ def _pack_in_child(reference: str, readings: Sequence[str], settings: Sequence[s
 
 def _list_read_files(reference: str, readings: Sequence[str], settings: Sequence[str]) -> dict[str, Path]:
     """Return the files that a model reads while it is loaded and called, by their paths in the archive."""
+    from precede.checker.core.limits import Limits
     from precede.checker.core.model_calls import ModelCalls
-    from precede.checker.search.explicit import Limits, explore
+    from precede.checker.search.explicit import explore
 
     with job_scope(), record_user_files([reference]) as record:
         loaded = load_model(reference, readings, settings)

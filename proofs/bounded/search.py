@@ -71,7 +71,6 @@ def search(
     steps: int,
     *,
     time_limit: float | None = None,
-    seed: int = 0,
     on_depth: Callable[[int, str], None] = lambda depth, name: None,
 ) -> tuple[Finding, ...]:
     """Check the properties on all runs of up to `steps` steps, with a shortest counterexample for each violation.
@@ -82,7 +81,7 @@ def search(
     `time_limit` is in seconds. `on_depth` is called with the depth and the name of the property before each query.
     """
     names = [*dict.fromkeys(properties)]
-    progress = _Search(algorithm, bounds, names, seed)
+    progress = _Search(algorithm, bounds, names)
     stopped: str | None = None
     cause: type[BaseException] | None = None
     try:
@@ -103,17 +102,17 @@ def search(
 class _Search:
     """The state of a search: the violated properties and those with no violation so far (`pending`)."""
 
-    def __init__(self, algorithm: Algorithm, bounds: Bounds, names: Sequence[str], seed: int) -> None:
+    def __init__(self, algorithm: Algorithm, bounds: Bounds, names: Sequence[str]) -> None:
         self.names = frozenset(names)  # the properties that the caller asked for
         checked = self.names | {"NoNeedlessDelay"} if "Delivery" in names else self.names
         self.pending = {name: Finding(name, steps=0, run=None, seconds=0.0) for name in PROPERTIES if name in checked}
         self.violated: dict[str, Finding] = {}
         # The solver, with the formulas of all runs up to the current depth.
-        self.runs = Unrolling(algorithm, bounds, seed)
+        self.runs = Unrolling(algorithm, bounds)
         self.history = History(self.runs)
         self.happens: set[str] = set()  # the kinds of event seen to be possible, as in `Finding`
         # The same runs in a second solver, so that a query for evidence does not steer the first to other runs.
-        self._evidence = History(Unrolling(algorithm, bounds, seed))
+        self._evidence = History(Unrolling(algorithm, bounds))
 
     def deepen(self, steps: int, deadline: float | None, on_depth: Callable[[int, str], None]) -> None:
         """Unroll and check one step at a time, up to `steps`. Raises Undecided."""

@@ -91,11 +91,11 @@ class Unrolling:
     A `Bit` is a Python bool if its value is known, and a Z3 formula otherwise; `Bits` maps keys to them.
     """
 
-    def __init__(self, algorithm: Algorithm, bounds: Bounds, seed: int = 0) -> None:
+    def __init__(self, algorithm: Algorithm, bounds: Bounds) -> None:
         self.algorithm = algorithm
         self.bounds = bounds
         self.solver = z3.SolverFor("QF_FD")  # Z3's SAT solver, for finite domains
-        self.solver.set("random_seed", seed)
+        self.solver.set("random_seed", 0)
         # The runs so far.
         self.steps: list[SymbolicStep] = []
         self._new_step: SymbolicStep | None = None  # the step that `extend` is adding

@@ -21,12 +21,12 @@ from precede.checker.analyses.joint_ablation import add_joint_purposes
 from precede.checker.analyses.step_removal import find_labelled_steps, remove_step
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Limits
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.trace import read_trace
 from precede.checker.core.trace.replay import replay
-from precede.checker.search.explicit import Limits
 from precede.checker.support import formats
 
 

@@ -15,9 +15,9 @@ from precede.checker.analyses.comparison import DELIVERIES, STATE_FACTS, build_p
 from precede.checker.analyses.product_model import Diverged, ProductModel
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Limits
 from precede.checker.core.loading import load_model
 from precede.checker.core.semantics import Run
-from precede.checker.search.explicit import Limits
 from precede.checker.support import formats
 from precede.checker.support.errors import UsageError
 

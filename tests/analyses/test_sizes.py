@@ -12,10 +12,11 @@ import pytest
 from precede.checker.analyses.sizes import SizeStatistics, measure_sizes
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Limits
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.semantics import Run
-from precede.checker.search.explicit import Limits, iter_full_states
+from precede.checker.search.explicit.enumeration import iter_full_states
 from precede.checker.support import formats
 from precede.checker.support.errors import ModelError
 from precede.models import Model, Packet, Signal, Step

@@ -20,6 +20,7 @@ import pytest
 from precede.checker import programs
 from precede.checker.api.model_check import PROVE_HINT
 from precede.checker.cli import run
+from precede.checker.core.limits import Limits
 from precede.checker.core.problem_options import build_problem
 from precede.checker.search import early_sampling, estimate, speed_meter
 from precede.checker.search.estimate import (
@@ -33,7 +34,6 @@ from precede.checker.search.estimate import (
     format_estimate,
     grows_regularly,
 )
-from precede.checker.search.explicit import Limits
 from precede.checker.search.series import SearchSeries
 from precede.checker.support.portable import free_memory, processor_seconds
 from precede.checker.support.progress import Progress

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Limits
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem, SearchOptions
@@ -19,7 +20,6 @@ from precede.checker.core.result import EventCounts
 from precede.checker.core.scenario import parse_scenario, scripted_bounds
 from precede.checker.render.check_report import result_lines
 from precede.checker.search.dispatch import model_check
-from precede.checker.search.explicit import Limits
 
 MISTAKEN_MODELS = Path(__file__).parents[1] / "common" / "fixtures" / "mistaken_models"
 ENGINES = ("states", "histories")

@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.search.explicit import iter_full_states
+from precede.checker.search.explicit.enumeration import iter_full_states
 from precede.checker.tlc.cross_check import runner
 from precede.checker.tlc.cross_check.comparison import compare_states
 from precede.checker.tlc.cross_check.configuration import write_specification

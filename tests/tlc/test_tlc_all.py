@@ -19,8 +19,8 @@ from pathlib import Path
 import pytest
 
 from precede.checker.cli import run
+from precede.checker.core.limits import Limits
 from precede.checker.search.dispatch import model_check
-from precede.checker.search.explicit import Limits
 from precede.checker.support.progress import Progress, ProgressLine
 from precede.checker.tlc.cross_check import manifest_runs
 from precede.checker.tlc.cross_check.manifest import read_manifest

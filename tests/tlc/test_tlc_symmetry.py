@@ -16,7 +16,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import ReceiveEvent, Schedule, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.tla_specs import require_symmetry
-from precede.checker.search.explicit import iter_full_states
+from precede.checker.search.explicit.enumeration import iter_full_states
 from precede.checker.support.errors import UsageError
 from precede.checker.tlc.common.values import parse_state, parse_value
 from precede.checker.tlc.cross_check.comparison import compare_orbits, iter_permutations

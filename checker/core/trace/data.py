@@ -14,32 +14,17 @@ from precede.checker.support.hooks import html_renderers
 from precede.models import Message
 from precede.models.catalog import CATALOG
 from ..bounds import Bounds, ReplicaBounds
-from ..causal_past import MessageId, format_message_id
+from ..causal_past import MessageId
 from ..external import NO_FAILURE, Recording
 from ..property_records import find_culprit
 from ..property_records.record import Culprit
 from ..result import Event, FaultEvent, JointEvent, Schedule
 from ..semantics.event_text import NO_NAMES, DisplayNames, describe, event_kind
-from .explanation_data import Condition, Listing, LostDependency, Reason
+from .explanation_data import Listing, LostDependency, Reason
 from .failure import Failure
 from .replica_errors import is_comparison, is_panic
 from .value_changes import diff_values, diff_views
 from .values import Value, format_value, stored_classes
-
-__all__ = [
-    "MAX_STEPS",
-    "Condition",
-    "Delivery",
-    "FailingStep",
-    "Reason",
-    "Trace",
-    "TracePacket",
-    "TraceState",
-    "TraceStep",
-    "Violation",
-    "Waiting",
-    "format_message_id",
-]
 
 MAX_STEPS = 5000
 """The maximum length of a trace. The causal pasts of a run grow with the square of its length."""

@@ -19,8 +19,9 @@ from precede.checker.support.errors import ModelError, Stop, UsageError
 from precede.checker.support.hooks import notify
 from precede.checker.support.signals import on_interrupt
 from precede.models import Model
+from precede.models.attribute_uses import nested_code
 from ..code.bytecode import restore_code
-from ..code.source import MissingSource, read_source
+from ..code.source import MissingSource, find_first_line, read_source
 from ..loading.digest import is_known_to_differ
 from ..loading.model_frames import calls_model
 from ..loading.user_code import raise_if_stop
@@ -177,7 +178,7 @@ def _compile_with_breakpoint(function: FunctionType) -> CodeType | None:
     with suppress(MissingSource, StopIteration):
         tree = ast.parse(read_source(function))
         definitions = (node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef))
-        definition = next(node for node in definitions if _get_first_line(node) == code.co_firstlineno)
+        definition = next(node for node in definitions if find_first_line(node) == code.co_firstlineno)
         has_docstring = ast.get_docstring(definition) is not None and len(definition.body) > 1
         index = 1 if has_docstring else 0
         # A debugger stops at the next line after the call or, from Python 3.13, at the next instruction. For both to be
@@ -188,17 +189,6 @@ def _compile_with_breakpoint(function: FunctionType) -> CodeType | None:
             line = definition.body[index].lineno if is_outer else definition.lineno
             vars(node).update(lineno=line, end_lineno=line)
         definition.body.insert(index, statement)
-        codes = _walk_code(compile(tree, code.co_filename, "exec", dont_inherit=True))
+        codes = nested_code(compile(tree, code.co_filename, "exec", dont_inherit=True))
         return next(new for new in codes if (new.co_name, new.co_firstlineno) == (code.co_name, code.co_firstlineno))
     return None
-
-
-def _get_first_line(definition: ast.FunctionDef) -> int:
-    return min([definition.lineno, *(decorator.lineno for decorator in definition.decorator_list)])
-
-
-def _walk_code(code: CodeType) -> Iterator[CodeType]:
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _walk_code(constant)

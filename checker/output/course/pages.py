@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 from precede.checker.analyses.ablation import Ablation
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Limits
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, MINIMALITY
@@ -24,7 +25,6 @@ from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.event_text import DisplayNames
 from precede.checker.core.semantics.explanations import find_first_violation
 from precede.checker.core.trace import Trace, record_trace
-from precede.checker.search.explicit import Limits
 from precede.checker.support.shell import format_command
 from ..viewer import build_document, render_page
 from ..viewer.comparison import Side, rerun, side_by_side

@@ -10,7 +10,6 @@ A claim whose id ends in "-msg" is about what a packet carries. Some claims are 
 then the evidence against a reading. The module of each paper (`ks`, `jang`, `gk`, `sa`) explains its variables.
 """
 
-from precede.checker.core.claims import Claim
 from . import (
     baselines,
     chains,
@@ -31,28 +30,4 @@ from . import (
     sa_merge,
     sa_sizes,
 )
-from .registry import CLAIMS, claim
-
-__all__ = [
-    "CLAIMS",
-    "Claim",
-    "baselines",
-    "chains",
-    "claim",
-    "gk",
-    "gk_readings",
-    "gk_waits",
-    "jang",
-    "jang_proofs",
-    "jang_removals",
-    "jang_sizes",
-    "ks",
-    "ks_conditions",
-    "ks_entries",
-    "ks_quantities",
-    "ks_steps",
-    "relations",
-    "sa",
-    "sa_merge",
-    "sa_sizes",
-]
+from .registry import CLAIMS

@@ -13,7 +13,3 @@ is a set of operations on one kind of data, such as text; features that belong t
 `problem.grouped` has the operations in groups, and so is empty (false) for a class that declares none. A failure's
 `name` is the violated property; its `kind` is that too, or for NoFailure the error without its data.
 """
-
-from .outcome import ReplicaOutcome, build_replica_series, check_replicas
-
-__all__ = ["ReplicaOutcome", "build_replica_series", "check_replicas"]

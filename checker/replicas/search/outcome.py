@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 from rich.text import Text
@@ -19,13 +19,11 @@ from precede.checker.programs.control import INCOMPLETE
 from precede.checker.programs.failures import NONDETERMINISM_ADVICE, RESET_ADVICE
 from precede.checker.render.check_report import result_lines
 from precede.checker.render.run_report import counterexample_lines
-from precede.checker.search.series import OnProgress, SearchSeries
 from precede.checker.support.errors import ModelError
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import OUT_OF_MEMORY, Stopped
 from precede.checker.support.verdicts import Verdict
-from ..instances import Replicas
 from ..problem import ReplicaProblem
 from .confirmation import confirm_finding
 from .findings import Findings
@@ -103,11 +101,9 @@ class Exploration:
         return (self.problem.bounds.processes, self.problem.bounds.sends) == (bounds.processes, bounds.sends)
 
 
-def check_replicas(
-    problem: ReplicaProblem, limits: Limits | None = None, on_progress: Callable[[Progress], None] | None = None
-) -> ReplicaOutcome:
+def check_replicas(problem: ReplicaProblem, on_progress: Callable[[Progress], None]) -> ReplicaOutcome:
     """Explore every run within exactly these bounds. Raises ProgramError or PropertyError."""
-    return build_outcome(explore(problem, limits or Limits(), on_progress))
+    return build_outcome(explore(problem, Limits(), on_progress))
 
 
 def explore(problem: ReplicaProblem, limits: Limits, on_progress: Callable[[Progress], None] | None) -> Exploration:
@@ -122,10 +118,6 @@ def explore(problem: ReplicaProblem, limits: Limits, on_progress: Callable[[Prog
         except MemoryError:
             monitor.reason = OUT_OF_MEMORY
         monitor.finished = True
-        if monitor.limits.is_nested and on_progress is not None:  # the final counts, for the series of small searches
-            on_progress(
-                Progress(search.states, replicas.answered, frontier=0, depth=0, seconds=monitor.seconds, memory_bytes=0)
-            )
     counts = search.states, replicas.answered, replicas.receipts
     return Exploration(problem, findings, monitor.reason, *counts, monitor.seconds)
 
@@ -171,17 +163,3 @@ def _explain_early_end(problem: ReplicaProblem, findings: Findings, runs: Mappin
     if NO_FAILURE in runs:
         return Stopped("a replica has failed")
     return Stopped("every property is violated" if runs.keys() >= set(problem.properties) else "a violation was found")
-
-
-def build_replica_series(problem: ReplicaProblem, limits: Limits) -> SearchSeries[ReplicaOutcome]:
-    """Return the empty series of searches with 1, 2, ... operations. Each starts replicas of its own."""
-
-    def run(sends: int, engine: str, limits: Limits, on_progress: OnProgress) -> ReplicaOutcome:
-        bounds = replace(problem.bounds, sends=sends)
-        with Replicas(problem.replicas.source, bounds.processes) as replicas:
-            replicas.start()
-            return check_replicas(replace(problem, replicas=replicas, bounds=bounds), limits, on_progress)
-
-    series = SearchSeries(run, problem.bounds, limits, "replicas")
-    series.max_sends = min(series.max_sends, problem.bounds.writers * problem.bounds.per_process)
-    return series

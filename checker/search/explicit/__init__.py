@@ -27,21 +27,6 @@ Terms of this package, of `histories` and of `spark.explore`, beyond those of th
   none of its indices is negative, and gets faster code.
 """
 
-from precede.checker.core.limits import Limits
-from precede.checker.support.progress import Progress
-from .decoding import FullState, GlobalState
-from .enumeration import PacketCounts, collect_packets, iter_full_states, iter_states, iter_transitions
 from .explore import explore
 
-__all__ = [
-    "FullState",
-    "GlobalState",
-    "Limits",
-    "PacketCounts",
-    "Progress",
-    "collect_packets",
-    "explore",
-    "iter_full_states",
-    "iter_states",
-    "iter_transitions",
-]
+__all__ = ["explore"]

@@ -23,53 +23,6 @@ from .tlc import RUNS, TLA_TRACE, TLC, TLC_SPEC, VALIDATION, WRITTEN_SPEC
 from .traces import REPLAY, TRACE
 from .verdicts import VERDICTS
 
-__all__ = [
-    "ABLATION",
-    "ASSUMPTIONS",
-    "AUDIT",
-    "AUDIT_BENCH",
-    "BENCH",
-    "BOUNDED",
-    "COMPARE",
-    "DEMO",
-    "EXPLORATION",
-    "FOLLOWED_AUDIT",
-    "GROWTH",
-    "LEVEL",
-    "LIBRARY_BENCH",
-    "LIST",
-    "LIVE_RUN",
-    "MINIMAL",
-    "MINIMAL_HEADER",
-    "PROOFS",
-    "QUERY",
-    "REPLAY",
-    "RESULT",
-    "RUNS",
-    "RUNTIME_BENCH",
-    "SEEK",
-    "SEQUENCE_AUDIT",
-    "SHRUNK",
-    "SILENCE",
-    "SIMULATION",
-    "SIZED_THEOREM",
-    "SIZES",
-    "STUDY",
-    "STUDY_CLAIMS",
-    "STUDY_COMPARISON",
-    "THEOREM",
-    "THROUGHPUT",
-    "TLA_TRACE",
-    "TLC",
-    "TLC_SPEC",
-    "TRACE",
-    "VALIDATION",
-    "VERDICTS",
-    "WRITTEN_SPEC",
-    "Format",
-    "list_formats",
-]
-
 
 def list_formats() -> dict[str, Format]:
     """Return all formats by their names, such as "precede-result", in alphabetical order."""

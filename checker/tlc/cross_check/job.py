@@ -24,14 +24,14 @@ from typing import TypeVar
 from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import add_integrity
 from precede.checker.core.result import Result, SendEvent
 from precede.checker.render.report import fit_lines, warning_lines
 from precede.checker.search.dispatch import model_check
-from precede.checker.search.explicit import Limits, iter_full_states
-from precede.checker.search.explicit.enumeration import collect_packets
+from precede.checker.search.explicit.enumeration import collect_packets, iter_full_states
 from precede.checker.search.outcome import CheckOutcome
 from precede.checker.support.errors import EnvironmentProblem, ModelError, SpecificationError
 from precede.checker.support.files import temporary_folder

@@ -7,12 +7,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import select_properties
 from precede.checker.render.report import explain_incomplete
 from precede.checker.search.dispatch import model_check
-from precede.checker.search.explicit import Limits
 from precede.checker.support.errors import DISAGREE, HOLDS, INCOMPLETE, UsageError
 from precede.checker.support.formats import RUNS
 from precede.checker.support.stop_reason import raise_if_interrupted

@@ -12,7 +12,8 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
 from precede.checker.core.semantics import Run
-from precede.checker.search.explicit import explore, iter_states
+from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.enumeration import iter_states
 from tests.common.oracles.reference_explorer import ReferenceExplorer, StateGraph, to_direct_state
 
 ASYNCHRONOUS_CHANNELS = tuple(channel for channel in CHANNELS if channel != "rendezvous")

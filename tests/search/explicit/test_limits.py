@@ -20,15 +20,16 @@ from typing import Any
 import pytest
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.limits import Aborted, LimitMonitor
+from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.result import Result
-from precede.checker.search.explicit import Limits, Progress, explore
+from precede.checker.search.explicit import explore
 from precede.checker.support.clock import pause_time_limit
 from precede.checker.support.errors import ModelError
 from precede.checker.support.native.kernels import kernel
+from precede.checker.support.progress import Progress
 from precede.models import Message, Model, Step
 
 LARGE = Bounds(processes=3, sends=7)

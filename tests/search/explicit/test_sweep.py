@@ -13,10 +13,12 @@ from dataclasses import replace
 import pytest
 
 from precede.checker.core.bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES, Bounds
+from precede.checker.core.limits import Limits
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.tla_specs import require_expressible
-from precede.checker.search.explicit import Limits, explore, iter_states
+from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.enumeration import iter_states
 from precede.checker.support.errors import UsageError
 from precede.checker.tlc.cross_check.comparison import compare_results
 from precede.checker.tlc.cross_check.runner import run_tlc

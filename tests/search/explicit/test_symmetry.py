@@ -21,10 +21,13 @@ import pytest
 from precede.checker.cli import run as precede
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past, Sent
+from precede.checker.core.limits import Limits
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
-from precede.checker.search.explicit import GlobalState, Limits, explore, iter_states
+from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.decoding import GlobalState
+from precede.checker.search.explicit.enumeration import iter_states
 from precede.checker.search.explicit.symmetry import process_symmetry
 from precede.checker.support.errors import UsageError
 from precede.models import Message, Packet, Step

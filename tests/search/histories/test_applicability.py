@@ -14,11 +14,11 @@ import pytest
 
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Limits
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.search.dispatch import model_check
-from precede.checker.search.explicit import Limits
 from precede.checker.search.histories import explain_unsupported, explore_histories
 from precede.checker.support.errors import INCOMPLETE, STUCK, USAGE
 from precede.models import Model

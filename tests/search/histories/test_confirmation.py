@@ -18,12 +18,13 @@ import pytest
 from precede.checker.benchmarks.suite import USER_FILES
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Limits
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem, SearchOptions
 from precede.checker.search import dispatch
 from precede.checker.search.dispatch import model_check
-from precede.checker.search.explicit import Limits, explore
+from precede.checker.search.explicit import explore
 from precede.checker.search.explicit.steps.abstraction_levels import FULL, LIGHT
 from precede.checker.search.histories import confirmation, explore_histories
 from precede.checker.support.errors import ModelError, UsageError

@@ -13,9 +13,9 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.search.explicit import iter_states
 from precede.checker.search.explicit.checks.property_monitors import PropertyMonitor
 from precede.checker.search.explicit.decoding import Decoder
+from precede.checker.search.explicit.enumeration import iter_states
 from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.search.explicit.steps.abstraction_levels import FULL, LIGHT
 from precede.checker.search.explicit.storage.tables import Array

@@ -12,11 +12,11 @@ from pathlib import Path
 
 import pytest
 
+from precede.checker.core.limits import Limits
 from precede.checker.core.problem import STATE_SEARCH, SearchOptions
 from precede.checker.core.problem_options import build_problem
 from precede.checker.search import dispatch
 from precede.checker.search.dispatch import model_check
-from precede.checker.search.explicit import Limits
 from precede.checker.search.histories import applicability
 from precede.checker.search.histories.transmission_closure import TransmissionClosure
 from precede.checker.support.errors import UsageError

@@ -15,13 +15,13 @@ import pytest
 
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.limits import LimitMonitor
+from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.semantics import Run
 from precede.checker.search.dispatch import model_check
-from precede.checker.search.explicit import Limits, explore
+from precede.checker.search.explicit import explore
 from precede.checker.search.explicit.checks.property_monitors import PropertyMonitor
 from precede.checker.search.explicit.decoding import Decoder
 from precede.checker.search.explicit.searches.breadth_first import BreadthFirstSearch
