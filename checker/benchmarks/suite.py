@@ -14,7 +14,7 @@ import shlex
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from functools import partial
+from functools import cached_property, partial
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryFile
@@ -28,7 +28,7 @@ from precede.checker.support.errors import UNFAIR_CYCLE, VIOLATED, PrecedeError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.java import find_jar, find_java
 from precede.checker.support.progress import format_bytes
-from precede.checker.support.subprocesses import run_measured
+from precede.checker.support.subprocesses import DEVNULL, run_measured
 from . import spin
 from .measurement import PRECEDE, Measurement, Timing, run_child, run_tlc_on
 
@@ -255,11 +255,18 @@ class Suite:
             if case.with_tlc:
                 yield "TLC", lambda: self._run_tlc(*peers)
 
+    @cached_property
+    def _baseline_takes_no_strict(self) -> bool:
+        """0.15 and earlier releases refuse the option, and do not need it."""
+        code, *_ = run_measured([*self.baseline, "check", "--no-strict", "--help"], stdout=DEVNULL, stderr=DEVNULL)
+        return code == 0
+
     def _run(self, case: Case, folder: Path, command: Sequence[str] = PRECEDE) -> Timing:
         """Run the job once, with the installation of precede that `command` starts."""
         self._reference = None
         arguments = [*shlex.split(case.arguments), "--time-limit", f"{self.seconds:g}", "--json", "-"]
-        if case.subcommand == "check" and command is PRECEDE:  # the other tools search the bound alone
+        # Like the peers, both installations search a given bound alone. Without --sends, both also sample beyond it.
+        if "--sends" in arguments and (command is PRECEDE or self._baseline_takes_no_strict):
             arguments.append("--no-strict")
         command = [*command, case.subcommand, *arguments]
         with temporary_folder(parent=folder) as cache:

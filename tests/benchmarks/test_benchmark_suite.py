@@ -73,6 +73,23 @@ def test_the_baseline_gets_as_many_workers_as_precede(monkeypatch):
     assert ["--workers 1" in command for command in commands if "another installation" in command] == [True]
 
 
+@pytest.mark.parametrize(
+    ("case", "exit_code", "expected"),
+    [("own-four", 0, [True, True]), ("own-four", 2, [True, False]), ("deep-five", 0, [False, False])],
+)
+def test_both_installations_sample_beyond_the_bound_or_neither_does(case, exit_code, expected, monkeypatch):
+    """0.15 refuses `--no-strict` with exit code 2, and samples only without `--sends`."""
+    commands = []
+
+    def run_child(command, complete, cwd, env):
+        commands.append(command)
+        return ChildResult({"verdict": "holds", "stopped": None}, 1, 9)
+
+    monkeypatch.setattr(benchmark_suite, "run_child", run_child)
+    Suite(1, 60, 1, [sys.executable, "-c", f"raise SystemExit({exit_code})"]).measure(case)
+    assert ["--no-strict" in command for command in commands] == expected
+
+
 def test_the_proofs_are_of_the_models_in_the_readme_and_the_tutorial():
     readme, tutorial = (
         re.findall(r"```python\n(.*?)```", (Path(__file__).parents[2] / page).read_text("utf-8"), re.DOTALL)
