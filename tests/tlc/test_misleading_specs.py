@@ -186,6 +186,7 @@ RUNS = {
     "SPECIFICATION Optional INVARIANT Small": 3,
     "SPECIFICATION Avoiding PROPERTY ReachesNine": 13,
     "SPECIFICATION Assuming INVARIANT Small": 12,
+    "SPECIFICATION Noticing INVARIANT Small": 12,
     "SPECIFICATION Spelled PROPERTY ReachesNine": (3, 75),
     "INIT Init NEXT Kept INVARIANT Small": 0,
     "INIT Through NEXT Assigned INVARIANT Small": 0,

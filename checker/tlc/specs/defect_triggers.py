@@ -210,9 +210,8 @@ def find_always_formula(spec: Specification) -> Trigger | None:
     def is_always(node: Node, is_negated: bool) -> bool:
         return node.builtin == ("<>" if is_negated else "[]")
 
-    def split(signed: tuple[Node, bool]) -> list[tuple[Node, bool]]:
-        """Return the parts that a finite run can violate, each with whether it is negated."""
-        node, is_negated = signed
+    def list_parts(node: Node, is_negated: bool) -> list[tuple[Node, bool]]:
+        """Return the operands of a connective or of an "always", each with whether it is negated."""
         if node.level is not Level.TEMPORAL:
             return []
         if node.builtin in ("\\lnot", "=>"):
@@ -222,12 +221,23 @@ def find_always_formula(spec: Specification) -> Trigger | None:
             return [(part, is_negated) for part in formulas.expand(node)]
         return []
 
+    def is_liveness(node: Node, is_negated: bool, outer: frozenset[Node] = frozenset()) -> bool:
+        """Return whether it is evident that no finite run violates a formula. `outer` ends a recursion."""
+        if node.builtin in (("[]",) if is_negated else ("<>", "~>", *FAIRNESS)):
+            return True
+        parts = [] if node in outer else list_parts(node, is_negated)
+        if node.builtin in ("", *QUANTIFIERS):  # leave out the arguments and the sets
+            parts = [part for part in parts if part[0].level is Level.TEMPORAL]
+        is_disjunction = node.builtin in (CONJUNCTIONS if is_negated else ("=>", *DISJUNCTIONS))
+        return bool(parts) and (any if is_disjunction else all)(is_liveness(*part, outer | {node}) for part in parts)
+
     def find_level(operand: Node) -> Level:
         """A parameter has the level of a constant, so look at what it stands for."""
         parts = formulas.walk([operand], lambda node: [] if node.level else spec.flow.expand(node))
         return max(part.level for part in parts)
 
-    parts = iter_reachable([(root, False) for root in formulas.roots("SPECIFICATION")], split)
+    roots = [(root, False) for root in formulas.roots("SPECIFICATION")]
+    parts = iter_reachable(roots, lambda part: [] if is_liveness(*part) else list_parts(*part))
     boxes = (node for node, is_negated in parts if is_always(node, is_negated))
     return next((Trigger(node) for node in boxes if find_level(node.operands[0]) is Level.STATE), None)
 

@@ -30,6 +30,7 @@ IsCapped == TRUE
 Avoiding == Init /\ [][Step]_x /\ ~<>(x = 3)
 Optional == Init /\ [][Step]_x /\ (IsCapped => []Small)
 Assuming == Init /\ [][Step]_x /\ (<>[](x = 0) => []<>(x = 1)) /\ (IsOne ~> x = 2)
+Noticing == Init /\ [][Step]_x /\ (<>IsOne => ReachesNine \/ \A i \in 1..2 : []<>(x = i))
 Spelled == Init /\ [][Step]_x /\ \A i \in 1..40 : []<>(x = i) => []<>(x = i + 1)
 
 Keep(y) == UNCHANGED y
