@@ -29,7 +29,7 @@ from typing import Any
 
 from precede.models import Message
 from .identity import _ALIAS, _MULTISET, _OPAQUE, _SORTED_SET, count_changeable, freeze, pinned, shape_of, thaw
-from .shapes import _REFERENCE, Shape
+from .shapes import _REFERENCE, FUNCTION_SHAPE, Shape
 
 MARSHAL_VERSION = 2
 """The last version whose output does not depend on which equal objects are one object."""
@@ -77,8 +77,8 @@ class _HoldsMutable(Exception):
 class Leaves(dict[bytes, Any]):
     """The leaves by their keys. All values that are built share these objects.
 
-    A value is no leaf if it holds an object that differs from its own copy, as a NaN does. Two of them would become
-    one, which `in` and the keys of a dict could tell.
+    A value is no leaf if it holds an object that differs from its own copy, as a NaN or a lambda does. Two of them
+    would become one, which `in` and the keys of a dict could tell.
     """
 
     def __init__(self, decode: Callable[[bytes], Any]) -> None:
@@ -86,6 +86,8 @@ class Leaves(dict[bytes, Any]):
         self.max_size = sys.maxsize
         self.needs_inspection = False
         """Whether a class has occurred whose objects may differ from their copies."""
+        self.factories: set[object] = set()
+        """The code of the factories of defaultdicts. These functions are only called, so they may be leaves."""
         self.keys_by_address: dict[int, bytes] = {}
         """The inverse, for the leaves in which Python allows no change. Their addresses stay taken."""
 
@@ -95,7 +97,8 @@ class Leaves(dict[bytes, Any]):
 
     def add(self, key: bytes, leaf: Any) -> bool:
         """Use `leaf` for a new key from now on; return False if it cannot be shared."""
-        if self.needs_inspection and _differs_from_copy(freeze(leaf)):
+        is_factory = type(leaf) is FunctionType and leaf.__code__ in self.factories
+        if self.needs_inspection and not is_factory and _differs_from_copy(freeze(leaf)):
             return False
         if len(self) >= self.max_size:
             self.keys_by_address.clear()
@@ -397,14 +400,16 @@ def _may_be_nan(shape: Shape) -> bool:
 
 
 def _compares_by_address(shape: Shape) -> bool:
-    """Return whether an immutable class has no `==`. A function counts as its code, as the factory of a dict does."""
+    """Return whether an immutable class has no `==`."""
     has_no_equality = shape.kind.__eq__ is vars(object)["__eq__"]
-    return has_no_equality and not shape.is_mutable and shape.kind not in (object, FunctionType)
+    return has_no_equality and not shape.is_mutable and shape.kind is not object
 
 
 def _differs_from_copy(form: Any) -> bool:
     """Return whether two objects with this form, or two of their parts, may be unequal."""
     shape = form[0] if type(form) is tuple and form else None
+    if shape is FUNCTION_SHAPE:
+        return thaw(form) is not thaw(form)  # a global function stands for itself
     if type(shape) is Shape and _may_be_nan(shape) and "nan" in str(thaw(form)).lower():  # `!=` may raise
         return True
     if type(shape) is Shape and _compares_by_address(shape):

@@ -246,9 +246,9 @@ def isolate_caches(model: Model) -> Iterator[None]:
                 variable.write(value)
 
 
-def find_variables(model: Model) -> dict[int, tuple[str, Any]]:
-    """Return all objects that the code of a model can reach, each with its name, by address."""
-    return _VariableFinder(model).seen
+def find_variables(model: Model, root: object = None) -> dict[int, tuple[str, Any]]:
+    """Return all objects that the code of a model, or else of `root`, can reach, each with its name, by address."""
+    return _VariableFinder(model, root=root).seen
 
 
 def find_label_owners(model: Model) -> set[str]:
@@ -269,14 +269,14 @@ class _VariableFinder(Walk):
 
     leaf_types = ATOMIC_TYPES
 
-    def __init__(self, model: Model, enters_built_in: bool = False) -> None:
+    def __init__(self, model: Model, enters_built_in: bool = False, root: object = None) -> None:
         super().__init__()
         self._model, self._enters_built_in = model, enters_built_in
         self.variables: list[Variable] = []
         self.cache_clearers: list[Callable[[], object]] = []
         self.cached_functions: list[Any] = []
         """The user's functions under `functools.cache` or `lru_cache`."""
-        self.run([("self", model)])
+        self.run([("self", model if root is None else root)])
         self.variables += [_globals_variable(namespace, self.names) for namespace in self.modules.values()]
 
     def visit(self, path: str, value: Any) -> Iterator[Link]:

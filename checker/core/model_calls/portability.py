@@ -73,6 +73,11 @@ def find_identity_tests(model: Model, variables: Variables) -> Iterator[Identity
                 yield IdentityTest()
 
 
+def tests_identity(function: object, model: Model) -> bool:
+    """Return whether a function on the values of a model, such as a property, may have an `IdentityTest`."""
+    return any(find_identity_tests(model, find_variables(model, function)))
+
+
 def _line_of(instruction: dis.Instruction) -> int | None:
     return instruction.positions and instruction.positions.lineno
 

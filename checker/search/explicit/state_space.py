@@ -144,6 +144,10 @@ class StateSpace(Storage):
             protocol=self.protocol,
         )
 
+    def keep_objects(self) -> None:
+        """Keep the states and packets that the model returns. `is` can tell them from those built from keys."""
+        self.model.keeps_objects = self.caller.stays_in_process = True
+
     def track_delivery_order(self) -> None:
         """Make the order of each process's deliveries part of its state.
 

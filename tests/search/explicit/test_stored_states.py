@@ -25,10 +25,12 @@ from tests.core.test_full_checks import ANALYSABLE_DRAW, LATE_MISTAKES
 from tests.core.test_single_calls import after_early_calls
 
 MODELS = '''
+from collections import defaultdict
 from dataclasses import dataclass
 from precede.models import Model, Packet, Step
 
 NOTHING = []
+IDLE = "idle"
 
 @dataclass
 class Site:
@@ -84,6 +86,24 @@ class NotANumber(Plain):
         assert not site.extra or len(site.extra) == 2
         return {float("nan"): 0, float("nan"): 0}
 
+class Callbacks(Plain):
+    def update(self, site, packet):
+        assert not site.extra or len(site.extra) == 2
+        return {(lambda: 0): number for number in range(2)}
+
+class Phases(Plain):
+    def update(self, site, packet):
+        return [IDLE, *(site.extra or ())]
+
+def is_idle(phase):
+    return phase is IDLE
+
+def stays_idle(state):
+    return all(map(is_idle, state.extra or ()))
+
+def count_from_zero():
+    return defaultdict(lambda: 0)
+
 class Global(Plain):
     def update(self, site, packet):
         assert not site.extra or site.extra[0] is NOTHING
@@ -107,7 +127,9 @@ def built(monkeypatch: pytest.MonkeyPatch) -> list[bytes]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["Plain", "Aliases", "Numbers", "DictOrder", "NotANumber", "Global", "Choices"])
+@pytest.mark.parametrize(
+    "name", ["Plain", "Aliases", "Numbers", "DictOrder", "NotANumber", "Callbacks", "Global", "Choices"]
+)
 def test_stored_states_give_the_answer_of_full_checks(name: str, built: list[bytes], tmp_path: Path, monkeypatch):
     (file := tmp_path / "stored.py").write_text(MODELS)
 
@@ -122,6 +144,23 @@ def test_stored_states_give_the_answer_of_full_checks(name: str, built: list[byt
     assert search(1) == expected and built
     log = force_workers(monkeypatch)
     assert search(2) == expected and log.merged
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("engine", "workers"), [("states", 1), ("states", 2), ("histories", 1)])
+def test_a_property_that_uses_is_gets_the_models_own_objects(engine: str, workers: int, built, tmp_path, monkeypatch):
+    (file := tmp_path / "stored.py").write_text(MODELS)
+    module = run_file(file).module
+    force_workers(monkeypatch)
+    result = check(module.Phases(), sends=2, property=module.stays_idle, engine=engine, workers=workers, strict=False)
+    assert result.verdict == "holds"
+
+
+def test_a_lambda_is_shared_only_as_the_factory_of_a_dict(tmp_path: Path) -> None:
+    (file := tmp_path / "stored.py").write_text(MODELS)
+    counts, layouts = run_file(file).module.count_from_zero(), KeyLayouts(KeyCodec(), ())
+    assert layouts.snapshot([lambda: 0], is_unreachable=False) is None
+    assert layouts.snapshot([counts], is_unreachable=False)[0].default_factory is counts.default_factory
 
 
 def call_with_stored_state(calls: ModelCalls, state: Any) -> tuple[ValueTable[Any], int]:

@@ -9,6 +9,7 @@ the same trees as that of `layouts`, and agrees with the general functions of `K
 from __future__ import annotations
 
 import marshal
+from collections import defaultdict
 from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Any
@@ -100,6 +101,8 @@ class _KeyGenerator(Generator):
             form = self._write_form({set: node}, name)
             return [f"items = frozenset({name})", *form, f"{name} = {self._number(set)}, {leaf}", "replaced += 1"]
         lines, parts = self._write_parts(kind, node, name, self._write_encoding)
+        if issubclass(kind, defaultdict):
+            lines.insert(0, f"leaves.factories.add(getattr({name}.default_factory, '__code__', None))")
         tree = f"({self._number(kind)}, {join(parts)})"
         if kind in (list, dict):
             lines = [f"{name}_count = replaced", *lines, f"if replaced != {name}_count: {name} = {tree}"]

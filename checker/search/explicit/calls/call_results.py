@@ -103,6 +103,8 @@ class ResultStore:
         self.calls = calls
         self.codec = KeyCodec()
         self._layouts = KeyLayouts(self.codec, calls.variables)
+        self.keeps_objects = False
+        """Whether even mutable states are stored as the model has returned them, and not only as keys."""
         self.check_facts = judge_facts
         self.forwards = calls.forwards
         """Whether the model passes on or delivers messages that it finds in a packet's control information."""
@@ -142,13 +144,17 @@ class ResultStore:
         self._recent_messages: list[Message] = []
         """The messages of `_number_at_address`. They are kept alive, so that Python does not reuse their addresses."""
 
+    @property
+    def _passes_keys(self) -> bool:
+        return self.calls.takes_stored_states and not self.keeps_objects
+
     def get_argument(self, state: int) -> State:
         """Return a model state in the form in which a call takes it fastest. Only `ModelCalls` can use that."""
-        return self.states.get_stored(state) if self.calls.takes_stored_states else self.states[state]
+        return self.states.get_stored(state) if self._passes_keys else self.states[state]
 
     def get_arguments(self, states: list[int]) -> Iterator[State]:
         """Like `get_argument`, for many states."""
-        return map(self.states.get_stored, states) if self.calls.takes_stored_states else self.states.values_of(states)
+        return map(self.states.get_stored, states) if self._passes_keys else self.states.values_of(states)
 
     # Storing the result of one call
 

@@ -16,6 +16,7 @@ from typing import Any
 
 import numpy as np
 
+from precede.checker.core.model_calls.portability import tests_identity
 from precede.checker.core.properties import (
     GLOBAL_PROPERTIES,
     UserProperty,
@@ -129,6 +130,9 @@ class PropertyMonitor:
         """Whether there is any property of a local state, packet or step to evaluate."""
         self.by_name = {property_name(item): item for item in properties}
         self.global_monitor = GlobalMonitor(decoder, {bits[property_name(p)]: p for p in properties if is_global(p)})
+        functions = (p.function for p in properties if isinstance(p, UserProperty) and p.function)
+        if any(tests_identity(function, self.space.calls.model) for function in functions):
+            self.space.keep_objects()
         if any(map(depends_on_delivery_order, properties)):
             self.space.track_delivery_order()
         if NO_NEEDLESS_DELAY.name in properties:
