@@ -18,13 +18,21 @@ from .run_log import Call, RunLog
 
 
 def list_transmissions(run: RunLog, message: MessageId, process: int) -> Iterator[Call]:
-    """Yield the recorded calls whose packets first brought a message to a process: from a relay back to the sender."""
-    receipts = [step.taken for step in run.steps if step.taken and isinstance(step.event, ReceiveEvent)]
-    while transit := next((one for one in receipts if one.copy == (message, process)), None):
+    """Yield the recorded calls whose packets brought a message to a process: from a relay back to the sender."""
+    # The packet that is being delivered counts before all others: a broker may have sent it to itself.
+    steps = [run.steps[-1], *run.steps]
+    while True:
+        receipts = (step.taken for step in steps if step.taken and isinstance(step.event, ReceiveEvent))
+        transit = next((one for one in receipts if one.copy == (message, process)), None)
+        if transit is None:
+            return
         yield from (call for call in run.calls if transit.number in dict(call.packets))
         process = transit.packet.sender
         if process == message[0]:
             return
+        # A relay that has got the message in a batch may get a packet of it only later, even its own.
+        sent = next(n for n, step in enumerate(run.steps) for one in step.transmitted if one.number == transit.number)
+        steps = list(run.steps[: sent + 1])
 
 
 def find_release(log: Log, message: MessageId) -> tuple[list[Evaluation], Evaluation | None]:

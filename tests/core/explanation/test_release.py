@@ -89,3 +89,16 @@ def test_the_flag_of_a_buffer_loop_has_the_value_that_ended_the_loop():
         '      hold.py:27: `self.ready(state["clock"], stamp)` was false',
     ]
     assert not any("header" in line for line in lines)
+
+
+@pytest.mark.slow
+def test_a_relay_that_gets_a_message_in_a_signal_and_then_from_itself_is_explained():
+    lines = report_lines(check(str(CASES / "hub.py"), processes=2, sends=2, engine="states").trace)
+    assert lines[1].startswith("Why process 1 transmits 2.2") and lines[1].endswith("signal released it here:")
+
+
+@pytest.mark.slow
+def test_a_broker_that_is_itself_the_destination_has_its_release(tmp_path):
+    (tmp_path / "s.txt").write_text("processes 2\nm1: 2 -> 1\nm2: 2 -> 1\n")
+    trace = check(str(CASES / "newest_first.py"), scenario=tmp_path / "s.txt").trace
+    assert '  newest_first.py:15: `m = max(state["q"])` takes it' in report_lines(trace)
