@@ -75,6 +75,12 @@ def find_drop(
     return _find_line(model, arrival, message, waiting, with_sets) if arrival and with_sets else None
 
 
+def carries_on(call: StateChange, message: MessageId) -> bool:
+    """Return whether a call that takes a signal with a message stores that message, or transmits it."""
+    is_stored = _count_fields(call.after, message) > _count_fields(call.before, message)
+    return is_stored or message in list_messages(call.transmitted)
+
+
 def _count_fields(state: State, message: MessageId) -> int:
     return sum(message in list_messages(field) for field in (list_items(state) or read_fields(state).values()))
 

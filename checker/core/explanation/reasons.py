@@ -29,7 +29,7 @@ from ..trace.values import encode, format_fields, holds_message, shorten
 from .chain import depends_on, describe_link, find_chain, find_header, quote_statement, slice_tests
 from .condition_text import describe_conditions, list_tested
 from .deciding_tests import find_admission, find_last_test, find_passing_over, find_refusal, find_skipped_scan
-from .dropped_messages import StateChange, find_drop
+from .dropped_messages import StateChange, carries_on, find_drop, list_messages
 from .evaluations import DECISIONS, Evaluation
 from .false_property import explain_property
 from .listing import build_listing, list_assigned
@@ -173,14 +173,28 @@ class _ReasonFinder:
         return reason._replace(since=self._delivered_since(call, test), is_retested=is_retested)
 
     def _find_drop(self, message: MessageId, process: int) -> tuple[ChainLine, ...]:
-        calls = []
+        own_id, calls = self._id_in_model(message), self._list_state_changes(process)
+        waiting = {self._id_in_model(held) for held, at in self.run.steps[-1].held if at == process}
+        line = find_drop(self.run.model, calls, own_id, waiting)
+        return (line,) if line and not self._lives_on(own_id, line.step) else ()
+
+    def _lives_on(self, message: MessageId, step: int) -> bool:
+        """Return whether a step has passed a message on in a signal, which is more than an acknowledgement of it."""
+        receipts = {later.taken.number: n for n, later in enumerate(self.run.steps, 1) if later.taken}
+        for transit in self.run.steps[step - 1].transmitted:
+            if message in list_messages(transit.packet):
+                calls = self._list_state_changes(transit.packet.to)
+                if all(carries_on(call, message) for call in calls if call.step == receipts.get(transit.number)):
+                    return True
+        return False
+
+    def _list_state_changes(self, process: int) -> list[StateChange]:
+        changes = []
         for call in self.run.calls_at(process):
             inputs = () if call.input is None else (call.input,)
             sent = [packet for _, packet in call.packets]
-            calls.append(StateChange(call.log.step, process, call.method, inputs, call.before, call.after, sent))
-        waiting = {self._id_in_model(held) for held, at in self.run.steps[-1].held if at == process}
-        line = find_drop(self.run.model, calls, self._id_in_model(message), waiting)
-        return (line,) if line else ()
+            changes.append(StateChange(call.log.step, process, call.method, inputs, call.before, call.after, sent))
+        return changes
 
     def _build_reason(
         self, kind: str, message: MessageId, call: Call, tests: Sequence[Evaluation], is_examined: bool = True

@@ -43,3 +43,9 @@ def test_a_message_that_stays_in_its_buffer_is_not_lost():
 @pytest.mark.parametrize(("model", "place"), [("Capped64", "slips.py:57:"), ("Capped", "right.py:124:")])
 def test_a_long_run_names_the_line_without_a_trace(model, place):
     assert place in run_long(build_problem(f"{CASES}/slips.py:{model}").calls, ["Delivery"], 100).violation.cause
+
+
+@pytest.mark.parametrize(("model", "lines"), [("Acknowledges", [13]), ("Retries", []), ("TakesBack", [])])
+def test_a_message_that_leaves_in_a_signal_is_lost_only_if_it_ends_there(model, lines):
+    trace = check(f"{CASES.parent}/recorded/bounce.py:{model}", processes=2, sends=1).trace
+    assert [line.line for line in trace.reasons[0].drop] == lines
