@@ -10,9 +10,9 @@ from precede.checker.core.bounds import ReplicaBounds
 from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.replay import ReplayResult
-from precede.checker.core.trace.text import pluralize
 from precede.checker.core.trace.values import Value, format_record, is_same_value, printable
 from precede.checker.programs import Program
+from precede.checker.support.progress import counted
 from .execution import Execution, ImpossibleMove, encode_view, list_moves
 from .histories import History
 from .instances import Replicas
@@ -40,7 +40,7 @@ def replay_replica_trace(trace: Trace, subject: str | Program | None) -> ReplayR
         differences = list(_execute(trace, run))
     status = _judge_again(trace, run, is_same=not differences)
     step, difference = differences[0] if differences else (None, None)
-    text = f"the same: all {pluralize(len(trace.steps), 'step')} give the recorded views"
+    text = f"the same: all {counted(len(trace.steps), 'step')} give the recorded views"
     if differences:
         text = f"different from {f'step {step}' if step else 'the start'} on: {difference}"
     if trace.violation is not None:

@@ -21,6 +21,7 @@ from precede.checker.support.errors import (
     UsageError,
 )
 from precede.checker.support.formats import REPLAY
+from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict
 from precede.models.catalog import CATALOG
 from precede.models.wrapped import wrapped
@@ -46,7 +47,6 @@ from .data import Trace
 from .recorder import record_step
 from .regression import MAX_FURTHER_STEPS, choose_further_events
 from .step_differences import describe_state_difference, describe_step_difference
-from .text import pluralize
 from .values import Value, encode, is_same_value, printable
 
 _BUILT_IN_NAME = re.compile(r"([a-z0-9-]+)(@[a-z-]+)?")
@@ -326,7 +326,7 @@ def _build_result(trace: Trace, found: _Findings, violation: str, is_changed: bo
     if is_same and not trace.steps:
         text = "the same initial states; the trace has no steps, so nothing else was compared"
     elif is_same:
-        steps = pluralize(len(trace.steps), "step")
+        steps = counted(len(trace.steps), "step")
         text = f"the same: all {steps} give the recorded packets, deliveries, waits and states"
     else:
         label = f"step {found.step} ({trace.steps[found.step - 1].label})" if found.step else "the start"

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from itertools import groupby
 
 from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import counted
@@ -80,7 +79,7 @@ def heading_lines(trace: Trace, default_readings: bool = True, violation: bool =
         lines.append(f"scenario {printable(trace.scenario[0])}")
     if trace.violation and violation:
         lines.append(violation_heading(trace))
-    lines.append(f"{pluralize(len(trace.steps), 'step')}, found by {printable(trace.source)}, {printable(trace.tool)}")
+    lines.append(f"{counted(len(trace.steps), 'step')}, found by {printable(trace.source)}, {printable(trace.tool)}")
     return lines
 
 
@@ -121,23 +120,25 @@ def format_trace_bounds(trace: Trace) -> str:
     counts = [counted(count, *noun) for noun, count in zip(nouns.items(), bounds.faults, strict=True) if count]
     faults = f", at most {', '.join(counts)}{describe_send_atomicity(bounds)}" if counts else ""
     return (
-        f"{bounds.processes} processes, at most {pluralize(bounds.sends, 'send')}{own}, {dests}, "
+        f"{bounds.processes} processes, at most {counted(bounds.sends, 'send')}{own}, {dests}, "
         f"channels {bounds.channel}, self-addressed messages {bounds.self_addressed}{faults}"
     )
 
 
-def pluralize(count: int, noun: str) -> str:
-    """Format a count with its noun: "1 step", "2 steps"."""
-    return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
-
-
 def name_messages(names: DisplayNames, messages: Iterable[MessageId]) -> list[str]:
-    """Name messages in their order. Many consecutive ones of one sender become a range, such as "1.2 to 1.9"."""
-    texts = []
-    for _, group in groupby(enumerate(messages), lambda pair: (pair[1][0], pair[1][1] - pair[0])):
-        run = [names.message(message) for _, message in group]
-        texts += [f"{run[0]} to {run[-1]}"] if len(run) >= MIN_RANGE else run
-    return texts
+    """Name messages in their order. Many consecutive names become a range, such as "1.2 to 1.9" or "m1 to m8"."""
+    runs: list[list[str]] = []
+    for name in map(names.message, messages):
+        if runs and name == _increment_name(runs[-1][-1]):
+            runs[-1].append(name)
+        else:
+            runs.append([name])
+    return [text for run in runs for text in ([f"{run[0]} to {run[-1]}"] if len(run) >= MIN_RANGE else run)]
+
+
+def _increment_name(name: str) -> str | None:
+    found = re.search(r"[0-9]{1,9}$", name)
+    return found and f"{name[: found.start()]}{int(found[0]) + 1}"
 
 
 def describe_packet(packet: TracePacket, names: DisplayNames = NO_NAMES) -> str:
@@ -229,7 +230,7 @@ def _packet_lines(step: TraceStep, names: DisplayNames) -> list[str]:
         rest += f" with {names.message(packet.message)}" if packet.message not in (None, step.id) else ""
         rest += ", received at once" if packet.met else ""
         rest += f": {format_record(packet.control)}"
-        sizes = [pluralize(n, unit) for unit, n in (("unit", packet.units), ("byte", packet.bytes)) if n is not None]
+        sizes = [counted(n, unit) for unit, n in (("unit", packet.units), ("byte", packet.bytes)) if n is not None]
         rest += f"  ({', '.join(sizes)})" if sizes else ""
         noun = "signal" if packet.message is None else "packet"
         destinations.setdefault((noun, rest), []).append(names.place(packet.to))

@@ -16,10 +16,11 @@ from urllib.parse import quote
 from precede.checker.core.property_records import RECORDS
 from precede.checker.core.trace import read_trace
 from precede.checker.core.trace.data import Trace
-from precede.checker.core.trace.text import display_title, pluralize
+from precede.checker.core.trace.text import display_title
 from precede.checker.core.trace.values import printable
 from precede.checker.papers.loader import load_registry
 from precede.checker.papers.rows import RegistryRow
+from precede.checker.support.progress import counted
 from .descriptions import find_built_in, non_default_readings
 from .html_builder import escape_html, render_index_page
 from .thumbnail import render_thumbnail
@@ -99,7 +100,7 @@ def _group_by(runs: Sequence[Exhibit], key: Callable[[Exhibit], str]) -> list[tu
 def _render_chapters(runs: Sequence[Exhibit]) -> Iterator[str]:
     for paper, chapter in _group_by(sorted(runs, key=lambda run: len(run.trace.steps)), lambda run: run.paper):
         yield f"<details{' open' if len(runs) <= MAX_UNFOLDED else ''}>"
-        yield f"<summary>{escape_html(paper)} <span>{pluralize(len(chapter), 'run')}</span></summary>"
+        yield f"<summary>{escape_html(paper)} <span>{counted(len(chapter), 'run')}</span></summary>"
         for failure, section in _group_by(chapter, lambda run: run.failure):
             yield f'<h3>{failure}</h3><div class="cards">{"".join(map(_render_card, section))}</div>'
         yield "</details>"
@@ -121,7 +122,7 @@ def _render_card(run: Exhibit, headline: str = "") -> str:
     return (
         f'<article{anchor} data-paper="{paper}" data-failure="{run.failure}">'
         f'<a href="{link}">{render_thumbnail(trace)}<b>{escape_html(title)}</b></a>'
-        f'<p class="muted">Algorithm: {paper}. {run.failure}; {pluralize(len(trace.steps), "step")}.</p>'
+        f'<p class="muted">Algorithm: {paper}. {run.failure}; {counted(len(trace.steps), "step")}.</p>'
         f"<details><summary>Why</summary>{why}</details>"
         "</article>\n"
     )

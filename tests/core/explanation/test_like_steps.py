@@ -10,7 +10,9 @@ from precede.checker.core.problem_options import build_problem
 from precede.checker.core.property_records.meanings import describe_copies
 from precede.checker.core.result import Counterexample, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.event_text import DisplayNames
 from precede.checker.core.trace.recorder import record_trace
+from precede.checker.core.trace.text import name_messages
 from precede.checker.render.chart import Arrow, Chart, Row
 from precede.checker.render.run_report import counterexample_lines
 from precede.checker.render.text import draw_text
@@ -97,3 +99,18 @@ def test_a_message_that_waits_at_several_processes_of_one_column_is_named_once()
 
 def test_the_sentence_on_many_undelivered_messages_counts_most_of_them():
     assert describe_copies("lost", [((1, n), 2) for n in range(1, 301)])[0].endswith("1.8 to 2, and 292 more")
+
+
+@pytest.mark.parametrize(
+    ("given", "texts"),
+    [
+        ("", ["1.8 to 1.11"]),
+        ("m1 m2 m3 m4", ["m1 to m4"]),
+        ("m1 m3 m5 m7", ["m1", "m3", "m5", "m7"]),
+        ("ask1 say2 say3 ask4", ["ask1", "say2", "say3", "ask4"]),
+        ("a x b d", ["a", "x", "b", "d"]),
+    ],
+)
+def test_a_range_of_messages_has_consecutive_names(given, texts):
+    messages = [(1, number) for number in range(8, 12)]
+    assert name_messages(DisplayNames(messages=dict(zip(messages, given.split(), strict=False))), messages) == texts
