@@ -158,7 +158,7 @@ def test_an_impossible_receipt_names_the_packet_or_what_it_waits_for():
     ]:
         assert why_not(run, event) == expected
     for place in (-1, 4, 5):
-        assert why_not(run, ReceiveEvent(3, None, 0, 1, place)).endswith(f"in transit, 4 are, not one at {place}")
+        assert why_not(run, ReceiveEvent(3, None, 0, 1, place)).endswith("in transit: its channel holds 4")
     run.apply(crash(1))
     assert why_not(run, ReceiveEvent(1, (2, 1))) == "receive 2.1 at 1: process 1 is down"
 

@@ -45,7 +45,7 @@ def test_a_signal_is_identified_by_its_sender_and_channel_index():
         run, ReceiveEvent(1, None, 0, 2, 0), "receive signal from 2 at 1 is not possible: there, 2.1 is in transit"
     )
     assert_refused(run, ReceiveEvent(1, (2, 1), 0, 2, 1), "there, signal is in transit")
-    assert_refused(run, ReceiveEvent(1, None, 0, 2, 2), "no such packet is in transit, 2 are, not one at 2")
+    assert_refused(run, ReceiveEvent(1, None, 0, 2, 2), "no such packet is in transit: its channel holds 2")
     assert_refused(run, ReceiveEvent(1, None, 0, 2, -1), "no such packet")
     taken = run.apply(ReceiveEvent(1, None, 0, 2, 1))
     assert (taken.message, taken.delivered, taken.states) == (None, (), ((1, toys.Unacknowledged(1, frozenset())),))
@@ -99,7 +99,7 @@ def test_a_lost_packet_is_no_longer_in_transit():
     [
         (FaultEvent("melt", 2), "faults are duplicate, lose, crash, restart"),
         (FaultEvent("lose", 2), "does not say which packet"),
-        (FaultEvent("lose", 2, 3, 0), "no such packet is in transit, 0 are"),
+        (FaultEvent("lose", 2, 3, 0), "no such packet is in transit: its channel holds 0"),
         (FaultEvent("lose", 2, 1, 0), "lose 1.1 to 2 is not possible: the bound allows 0 faults of this kind"),
         (FaultEvent("crash", 9), "there is no process 9"),
         (FaultEvent("restart", 1), "it is not down"),

@@ -265,9 +265,7 @@ class Run(System):
         if event.sender is not None:
             channel = self.on_channel(event.sender, event.process)
             if not 0 <= event.place < len(channel):
-                raise _impossible(
-                    description, f"no such packet is in transit, {len(channel)} are, not one at {event.place}"
-                )
+                raise _impossible(description, f"no such packet is in transit: its channel holds {len(channel)}")
             return channel[event.place]
         if isinstance(event, FaultEvent):
             raise _impossible(description, "it does not say which packet, by its sender and its place")
