@@ -93,7 +93,8 @@ def test_an_example_is_no_failure_in_any_output(capsys):
     assert out.count(f"Why {WAITS} is true after step 3") == 2 and 'state["held"].append(packet)' in out
     assert "violated" not in out and "✗" not in out and trace.violation is None
     page = build_view(trace, model=REGISTER)
-    assert page["violation"] is None and "is true after step 3" in page["example"]["why"]
+    sentence = "".join(piece[1] for piece in page["diagnosis"]["why"][0]["pieces"])
+    assert page["violation"] is None and sentence == f"Why {WAITS} is true after step 3:"
 
 
 def test_python_and_a_notebook_have_the_example():

@@ -29,8 +29,7 @@ DELIVERY_PROPERTIES = (*DELIVERY_STEP_PROPERTIES, DELIVERY.name)
 def choose_further_events(run: Run) -> Iterator[Event]:
     """Yield an enabled event other than a send or a fault, fairly and reproducibly, until there is none."""
     random = Random(0)
-    events: tuple[Event, ...]
-    while events := (*run.enabled_receives(), *run.forced_internals(), *run.enabled_joints()):
+    while events := list[Event]([*run.enabled_receives(), *run.forced_internals(), *run.enabled_joints()]):
         yield random.choice(events)
 
 

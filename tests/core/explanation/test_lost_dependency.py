@@ -125,7 +125,7 @@ def test_the_answer_says_what_the_experiment_showed_and_lists_the_steps_only_on_
 def test_a_stored_trace_and_its_page_have_the_step_without_the_model(tmp_path):
     write_trace(forgetful_merge(), tmp_path / "t.json")
     trace = read_trace(tmp_path / "t.json")
-    remark = build_document(trace)["violation"]["why"][-1]
+    remark = build_document(trace)["diagnosis"]["why"][-1]
     assert trace.lost_dependency == forgetful_merge().lost_dependency
     assert ("step", "step 4", 4) in remark["pieces"]
     assert 69 in [call.line for line in trace.reasons[0].chain for call in line.callers]

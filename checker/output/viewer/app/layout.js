@@ -16,7 +16,7 @@ const MARGIN = 8;
 const FOLD = 116; // the width of a fold
 
 export const LANE = 17;
-export const NARROW_LANE = 6;
+const NARROW_LANE = 6;
 export const TOP = 30; // the height of the row of step numbers
 const CURVE = 30; // the height of the arc of a message to oneself
 export const LABEL = 13; // the font size of a name

@@ -267,7 +267,7 @@ function hasClass(value) {
 }
 
 // The [name, value] of each field of a record. Its class is no field.
-export function fieldsOf(value) {
+function fieldsOf(value) {
   return Object.entries(value).slice(hasClass(value) ? 1 : 0);
 }
 
