@@ -40,7 +40,6 @@ from .grouping import (
 from .outcome import SequenceOutcome
 from .positions import rank_positions
 from .rules import GAP, REGRESSION, REPEAT, UNDECIDED, SequenceCounts, SequenceFinding, SequenceRules
-from .runner import lack_an_order
 from .samples import Sample, can_regroup, read_sample
 
 MAX_TRIED_FIELDS = 3
@@ -214,15 +213,14 @@ class _Search:
     def list_alternatives(self) -> Iterator[_Found]:
         """Yield the alternatives, the likeliest first.
 
-        A log whose positions only fall is sorted by time. Otherwise leaving out a guessed field may fill all gaps, one
-        more field in the key may remove most faults, or several files may have a fault as one log.
+        A log whose positions only fall is sorted by time. Otherwise leaving out a guessed field may fill all gaps, or
+        one more field in the key may remove most faults.
         """
         if only_falls(self.base.counts):
             yield from self._sort_by_times()
         elif _count_faults(self.base):
             yield from self._fill_gaps()
             yield from self._add_keys()
-            yield from self._join_files()
         elif self.outcome.verdict == Verdict.VIOLATED and _may_hide_streams(self.outcome):
             yield from self._add_later_keys()
 
@@ -341,23 +339,6 @@ class _Search:
         return Counter(to_string(record[name]) for _, _, record in self.records if name in record)
 
     # Another order
-
-    def _join_files(self) -> Iterator[_Found]:
-        """The members of a consumer group share the work, so a repeat from one's log to another's is a fault."""
-        outcome, examples = self.outcome, self.base.counts.examples
-        crosses_files = any(one.kind == UNDECIDED and one.file != one.other_file for one in examples)
-        is_futile = outcome.rules.order or lack_an_order(outcome.sources)
-        if outcome.verdict != Verdict.INCOMPLETE or is_futile or not crosses_files:
-            return
-        if outcome.choice and outcome.counts.has_contrary_times:
-            return  # the files overlap in time, so one after the other they would show faults that are none
-        variants = [Variant(order="lines")]
-        if self.sample.heads[0].log.form.layout.words.selects_lines and outcome.rules.has_statements:
-            variants.append(Variant(fields=("text=",), order="lines"))
-        for trial in self._try(variants):
-            if (joined := trial.outcome).verdict == Verdict.VIOLATED:
-                result = f"with the files as one log, {joined.format_finding(joined.first_violation)}"
-                yield self._describe(trial, result, "they share the work, and the oldest comes first")
 
     def _sort_by_times(self) -> Iterator[_Found]:
         """A log whose positions only fall probably has its newest record first. Any time in it can undo that."""

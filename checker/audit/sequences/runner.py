@@ -53,7 +53,7 @@ def audit_sequences(
 ) -> SequenceOutcome:
     """Audit the logs, in this process or on Spark. Raises EnvironmentProblem if a file is unreadable, or UsageError."""
     logs = arrange_logs(detect_logs(paths, reading), reading, rules.order)
-    if rules.order == "lines" and lack_an_order(logs):
+    if rules.order == "lines" and _lack_an_order(logs):
         rules = rules._replace(order=None)
 
     def audit(reading: ReadOptions) -> SequenceOutcome:
@@ -79,7 +79,7 @@ def audit_sequences(
     return outcome
 
 
-def lack_an_order(logs: Sequence[Log]) -> bool:
+def _lack_an_order(logs: Sequence[Log]) -> bool:
     """Return whether --order lines cannot order these logs: a folder does not say in which order its files are."""
     untimed = [log for log in logs if log.inside and not (log.table or log.form.layout.sampled_fields("time"))]
     return any(log.is_unordered for log in logs) or differ_in_words(untimed)
@@ -119,14 +119,13 @@ def _add_late_fields(logs: Sequence[Log], reading: ReadOptions) -> tuple[list[Lo
         if log.format in (SPANS, SHIVIZ, TRACE) or log.path in reading.left_out:  # the first three name their fields
             continue
         late = LateFields(reading.fields)
-        with skip_if_unreadable(log.path, log.inside, reading):
-            is_searched = log.format != PARQUET
-            if is_searched:
+        if log.format != PARQUET:
+            with skip_if_unreadable(log.path, log.inside, reading):
                 entries = iterate_entries(log, is_wanted=partial(late.may_have_news, log.form.layout))
                 layout = late.extend(log.form.layout, entries)
                 extended[log.number] = replace(log, form=replace(log.form, layout=layout))
-            if late.is_full or not is_searched:
-                unsearched.add(log.number)
+        if late.is_full or log.format == PARQUET:
+            unsearched.add(log.number)
     return extended, unsearched
 
 
