@@ -9,6 +9,7 @@ import pytest
 from pyarrow import parquet
 
 import precede
+from precede.checker.audit.follow import stream
 from precede.checker.cli import run
 from tests.common.fixtures.audit_logs import write_log
 from tests.common.support.audit_comparison import assert_same, follow
@@ -109,6 +110,38 @@ def test_a_line_that_could_be_a_record_is_shown_and_read_before_it_is_excluded(
         assert follow_advice(result)[: len(codes)] == codes
 
 
+def make_late(record, late, count=400):
+    """Return lines with the positions from 1 on, in which the fifth from the end comes last, and as `late`."""
+    return [*(record % n for n in range(1, count) if n != count - 5), late % (count - 5)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "lines",
+    [
+        make_late('{"msg": "got", "offset": %d}', '{"msg": "late record %d applied"}', 8),
+        make_late('{"msg": "got", "offset": %d}', '{"msg": "late record %d was applied"}'),
+        make_late("Got partition=0 offset=%d", "Recovered from the buffer, position %d"),
+        ["Got partition=1 offset=3", *make_late("Got partition=0 offset=%d", "Took #%d", 8)],
+        [*(f"Stored offset={7 * n}" for n in range(300)), "Stored delayed record #2000 at last"],
+        *(
+            [f"{labels}Offset:10\tk\tv", f"{labels}Offset:30\tk\tv", f"{labels}Pos:20\tk\tv"]
+            for labels in ("", "Partition:0\t", "CreateTime:1772618400000\tPartition:0\t")
+        ),
+    ],
+    ids=["prose", "late prose", "late text", "two partitions", "sparse", "console", "partition", "time"],
+)
+def test_a_late_record_without_the_name_of_its_position_is_noticed_anywhere(tmp_path, monkeypatch, lines):
+    log = save(tmp_path, {"app.log": "|".join(lines)})
+    *earlier, last = log.read_bytes().splitlines(keepends=True)
+    monkeypatch.setattr(stream, "stream_stdin", lambda: iter([b"".join(earlier), last]))
+    assert [precede.audit(log, **OFFSET).exit_code, precede.audit(follow=True, **OFFSET).exit_code] == [3, 3]
+
+
+JAVA_CLIENT = (
+    "[Consumer clientId=c-1, groupId=g] Setting offset for partition orders-0 to the committed offset "
+    "FetchPosition{offset=1, offsetEpoch=Optional.empty}"
+)
 BANNER = "Starting billing 2.4.1 with 2 workers|Listening port=2|Kafka version: 3.6.1"
 JAVA = "java.io.IOException: reset by peer 2|\tat shop.Consumer.handleMessage(Consumer.java:2)"
 PYTHON = 'Traceback (most recent call last):|  File "app.py", line 2, in consume|    handle(record, 2)|OSError: 2'
@@ -127,6 +160,9 @@ PYTHON = 'Traceback (most recent call last):|  File "app.py", line 2, in consume
         (to_json({"msg": "up", "workers": 2}, *({"msg": "got", "offset": n} for n in (1, 3)), {"msg": "bye"}), OFFSET),
         (to_json(*({"offset": n, "key": key} for n, key in ((1, "a"), (3, "a"), (2, None)))), OFFSET | {"key": "key"}),
         (f"{BANNER}|{SENDS}|{JAVA}|{PYTHON}", {}),
+        ("|".join([JAVA_CLIENT, *(f"Processed topic=orders partition=0 offset={n}" for n in (1, 2, 3))]), OFFSET),
+        (to_json(*({"pid": 7, "msg": "got", "offset": n} for n in (1, 2)), {"pid": 7, "msg": "ok", "ms": 2}), OFFSET),
+        ("|".join([*(f"Got offset={n}" for n in range(0, 20, 2)), "The queue has depth 7 now"]), OFFSET),
     ],
 )
 def test_banners_and_stack_traces_are_harmless(tmp_path, monkeypatch, lines, options):
@@ -176,6 +212,13 @@ def test_the_first_command_shows_the_fault_and_a_later_one_what_it_excludes(tmp_
     codes = follow_advice(result)
     assert (result.exit_code, codes[0]) == (3, 12) and 0 in codes
     assert f"and none such as `{lines[excluded]}`: precede audit" in str(result)
+
+
+def test_no_command_puts_the_files_of_two_pods_in_the_order_of_their_names(tmp_path):
+    lines = [f"2026-03-04T10:00:0{second}Z Got offset={n}" for second, n in enumerate((1, 2, 4, 3, 5, 6))]
+    save(tmp_path, {"mail-x2k4p.log": "|".join(lines[:3]), "mail-q8w7z.log": "|".join(lines[3:])})
+    result = precede.audit(sorted(tmp_path.iterdir()), **OFFSET)
+    assert result.json["alternative"] is None and follow_advice(result) == [12, 0]
 
 
 # Containers

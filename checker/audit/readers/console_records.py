@@ -19,6 +19,7 @@ _CONSOLE_LABELS = re.compile(
     r"(?:Partition:(?P<partition>\d++)\t)?(?:Offset:(?P<offset>\d++)(?:\t|$))?(?>(?:Delivery|Epoch):\w++\t)*+"
 )
 """Matches what `kafka-console-consumer` prints before the headers, the key and the value."""
+_OTHER_LABEL = re.compile(r"([A-Za-z]\w{0,30}):\d++\t")
 _HEADERS = re.compile(r'NO_HEADERS|[^{":]++:.*')
 _JAVA_RECORD = re.compile(
     r"ConsumerRecord\(topic = (?P<topic>[^,]++), partition = (?P<partition>\d++), (?:leaderEpoch = \w++, )?"
@@ -38,16 +39,19 @@ def parse_console_line(line: str, words: Vocabulary) -> Record | Skipped | None:
     """Parse a line of `kafka-console-consumer` or `pulsar-client consume`, or one with a printed `ConsumerRecord`."""
     if line.count("ConsumerRecord(topic") > 1:
         return Skipped("several records on one line")
-    record = _parse_cells(line, words) or _parse_printed_record(line, words)
+    labels = _CONSOLE_LABELS.match(line)
+    assert labels is not None  # it matches the empty string
+    other = _OTHER_LABEL.match(line, labels.end())
+    if other and not labels["offset"] and "offset" in words.sought[:1]:
+        return Skipped(f"`{other[1]}` stands in place of `Offset`")
+    record = _parse_cells(line, labels, words) or _parse_printed_record(line, words)
     if record is None:
         return None
     return unwrap_record({name: value for name, value in record.items() if value not in NULLS}, words)
 
 
-def _parse_cells(line: str, words: Vocabulary) -> Record | None:
+def _parse_cells(line: str, labels: re.Match[str], words: Vocabulary) -> Record | None:
     """Parse the cells of `kafka-console-consumer`, between which it prints tabs."""
-    labels = _CONSOLE_LABELS.match(line)
-    assert labels is not None  # it matches the empty string
     cells = line[labels.end() :].split("\t")
     if cells[0] == "NO_HEADERS" or (len(cells) > 2 and _HEADERS.fullmatch(cells[0])):
         del cells[0]

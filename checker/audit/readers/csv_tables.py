@@ -203,7 +203,7 @@ def parse_blocks(
             events = normalise_table(table, first + np.arange(cells.num_rows), file, default, layout)
             rows = np.array(find_unread_rows(events, layout), np.int64)
             unread = zip((first + rows).tolist(), cells.take(rows).to_pylist() if len(rows) else [], strict=True)
-            yield pa.concat_tables([events, *build_suspect_rows(unread, layout, file, default)])
+            yield pa.concat_tables([events, *build_suspect_rows(list(unread), [events], layout, file, default)])
 
 
 def read_cells(header: CsvHeader, blocks: Iterable[Line]) -> Iterator[tuple[pa.Table | None, int, Iterable[Line]]]:

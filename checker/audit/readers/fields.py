@@ -21,7 +21,7 @@ from datetime import date, time
 from decimal import Decimal
 from difflib import get_close_matches
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 from uuid import UUID
 
 import numpy as np
@@ -29,9 +29,6 @@ import numpy as np
 from precede.checker.support.errors import UsageError
 from ..tables import shorten
 from .vocabulary import Vocabulary
-
-if TYPE_CHECKING:
-    from .record_shape import RecordShape
 
 CONTAINER, TIMESTAMP = "(container)", "(time stamp)"
 """The pseudo-fields in which readers store the container name and the timestamp that prefix a line."""
@@ -113,6 +110,19 @@ class FolderFields(NamedTuple):
         return np.searchsorted(self.first_lines, lines, side="right") - 1
 
 
+class Shape(Protocol):
+    """Tells which unread lines could be records; see `record_shape.RecordShape`."""
+
+    key: str | None
+    steps: frozenset[str]
+
+    def examine(self, entry: Any, missing: frozenset[str]) -> tuple[str, str] | None:
+        """Return the word that excludes an entry which could be a record, and its text."""
+
+    def find_alias(self, text: str) -> str | None:
+        """Return the other name under which a line has what may be its position."""
+
+
 @dataclass(frozen=True)
 class FieldLayout:
     """The mapping from a log's fields to their meanings.
@@ -139,7 +149,7 @@ class FieldLayout:
     folders: FolderFields = field(default_factory=FolderFields)
     lacks_resources: bool = False  # of spans; see `SpanFacts`
     date_order: str | None = None  # whether the day or the month comes first; see `date_order`
-    shape: RecordShape | None = field(default=None, compare=False, repr=False)  # that of the first records
+    shape: Shape | None = field(default=None, compare=False, repr=False)  # that of the first records
 
     @property
     def names(self) -> list[str]:

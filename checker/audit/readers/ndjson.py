@@ -45,7 +45,7 @@ def parse_block(block: str, first_line: int, layout: FieldLayout, file: int, def
     numbers = fast[1][find_unread_rows(events, layout)].tolist()
     lines = block.split("\n") if numbers else []
     unread = read_entries(parse_json_line, ((at, lines[at - first_line]) for at in numbers), layout.words)
-    return pa.concat_tables([events, *build_suspect_rows(unread, layout, file, default)])
+    return pa.concat_tables([events, *build_suspect_rows(list(unread), [events], layout, file, default)])
 
 
 def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tuple[pa.Table, Any] | None:

@@ -1,9 +1,13 @@
 """Tell whether a line that was not read could be a record, by its likeness to the first records of its log.
 
-Such a *suspect* makes the audit incomplete until --other names a word of it. Each line is judged alone, so the answer
-is the same in one process, with --follow and on Spark. A line is suspect if it has a position or a message id. A number
-under another name counts as one if the line has two of these signs: the skeleton of a record, the wording of a record,
-and a number that is missing among the positions. A banner has at most one, or stands before the first record.
+Such a *suspect* makes the audit incomplete until --other names a word of it. A line is suspect if it has a position or
+a message id. A number under another name counts as one in each of these cases:
+
+- The records around the line have skipped that position.
+- The line has both the skeleton and the wording of a record.
+- It has one of these two, and none of the first records has that number, although they or later ones might.
+
+A line like one before the first record is a banner, to which only the second case applies.
 """
 
 from __future__ import annotations
@@ -13,6 +17,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import islice
+from math import inf
 from typing import NamedTuple
 
 from precede.checker.core.trace.values import printable
@@ -26,11 +31,11 @@ from .vocabulary import CONFIRMATIONS, MAX_SCANNED_LENGTH, MAX_WORD_LENGTH, PLAI
 MAX_RECORDS = 200
 """The number of records from which a shape is learned. --follow keeps no more."""
 MAX_DISTANCE = 100
-"""How far beyond the sampled positions a number is still near them. Other records may be in another file."""
+"""How far below the sampled positions a number may still be one. Earlier records may be in another file."""
 MAX_QUOTED_LENGTH = 160
 _TOKEN = re.compile(
     r"""(?P<name>[^\W\d][\w.-]*+)(?=\\?["']?=|\\?["']:)|(?P<word>[^\W\d]\w*+(?>[-.]\w++)*+)"""
-    r"|(?P<number>-?\d\w*+(?>[-.:/+]\w++)*+)(?P<unit> ?%| [a-z]*[a-z]s\b)?|="
+    r"|(?P<number>-?\d\w*+(?>[-.:/+]\w++)*+)(?P<unit> ?%| (?!(?:is|was|has|as)\b)[a-z]*[a-z]s\b)?|="
 )
 """Matches the name of a field, a word, a number with any unit or plural noun, or an equals sign."""
 _FAILURE = re.compile(
@@ -45,6 +50,7 @@ class _Outline(NamedTuple):
     words: list[str]  # without names and log levels
     names: list[str]  # those of fields, and the words that stand directly before a number
     values: list[tuple[str, str]]  # what may be a position or an id, after its name or ""
+    is_text: bool = True  # the skeleton of other records has only the types of their fields
 
     @property
     def form(self) -> tuple[str, ...]:
@@ -93,6 +99,7 @@ def _outline(record: Record | Skipped) -> _Outline:
         words=[word for part in parts.values() for word in (*part.words, *part.names)],
         names=list(parts),
         values=[(inner or name, value) for name, part in parts.items() for inner, value in part.values],
+        is_text=False,
     )
 
 
@@ -114,7 +121,7 @@ class RecordShape:
     keys: set[str]  # its values
     labels: set[str]  # the normalised names of the position
     positions: set[str]
-    taken: set[str]  # those of the records that are no sends
+    taken: set[str]  # those of the records that are no sends; none if each key has its own
     masks: set[str]  # those of the positions
     span: range  # from the lowest whole number among them to the highest
     skeletons: set[str]
@@ -125,18 +132,22 @@ class RecordShape:
     steps: frozenset[str] = frozenset()
     """The words of the suspects that accompany records: most, as "Received" does "Processed", or some, as errors."""
 
-    def examine(self, entry: Record | Skipped) -> tuple[str, str] | None:
-        """Return the word that excludes a suspect ("" if none does), and its text. None for a harmless line."""
+    def examine(self, entry: Record | Skipped, missing: frozenset[str] = frozenset()) -> tuple[str, str] | None:
+        """Return the word that excludes a suspect ("" if none does), and its text. None for a harmless line.
+
+        `missing` has the positions that the records around the entry have skipped.
+        """
         outline = _outline(entry)
         if isinstance(entry, Skipped):
             text, has_position = entry.text, entry.position or self._find_position(outline)
-            is_suspect = text == CUT_SHORT or bool(has_position) or self._has_likeness(outline)
+            is_suspect = text == CUT_SHORT or bool(has_position) or self._has_likeness(outline, missing)
         else:
             text = entry.get(LINE) or to_string({name: one for name, one in entry.items() if name[:1] != "("})
             position = _find_value(entry, (name for name in entry if normalise_inner_name(name) in self.labels))
-            is_suspect = (
-                self._has_lost_key(entry, position, outline) if position and self.key else self._has_likeness(outline)
-            )
+            if position and self.key:
+                is_suspect = self._has_lost_key(entry, position, outline)
+            else:
+                is_suspect = self._has_likeness(outline, missing)
         if not is_suspect or STACK_TRACE.match(text) or self._is_explained(outline, text):
             return None
         word = next((word for word in outline.list_selectors() if word not in self.selectors), "")
@@ -162,7 +173,7 @@ class RecordShape:
         lacks_prose = not (outline.words and self.words.sought)  # which is all that a record without words shows
         return any(wording <= own for wording in self.wordings if wording or lacks_prose)
 
-    def _has_likeness(self, outline: _Outline) -> bool:
+    def _has_likeness(self, outline: _Outline, missing: frozenset[str]) -> bool:
         """Return whether a line has a value that may be a position or an id, although it lacks their name."""
         values = [(name, one) for name, one in outline.values if _mask(one) in self.masks]
         has_skeleton, has_wording = outline.skeleton in self.skeletons, self._has_wording(outline)
@@ -176,13 +187,15 @@ class RecordShape:
             return False
         if self.words.sought and any(normalise_name(name).endswith(tuple(self.labels)) for name, _ in values):
             return True
-        above = MAX_DISTANCE if has_wording and self.words.sought else 0
-        span = range(max(1, self.span.start - MAX_DISTANCE), self.span.stop + above)
-        numbers = {one for _, one in values if one.isdecimal() and int(one[:40]) in span}
-        near = numbers | self.positions.intersection(one for _, one in values)
-        # Small counts equal some position by chance. Beside a partition, such a number may still be missing there.
-        has_streams = self.words.sought and has_skeleton and sum(one.isdecimal() for _, one in outline.values) > 1
-        return bool(near if has_streams else near - self.taken) and (has_skeleton or has_wording)
+        own = {one for _, one in values}
+        lowest = max(1, self.span.start - MAX_DISTANCE)
+        end = inf if has_wording and self.words.sought else self.span.stop
+        near = {one for one in own if one in self.positions or (one.isdecimal() and lowest <= int(one[:40]) < end)}
+        # Small counts equal some position by chance, but seldom in a text with a record's skeleton of several numbers.
+        has_numbers = sum(one.isdecimal() for _, one in outline.values) > 1
+        if not (self.words.sought and outline.is_text and has_skeleton and has_numbers):
+            near -= self.taken
+        return bool(own & missing) or (bool(near) and (has_skeleton or has_wording))
 
     def _is_explained(self, outline: _Outline, text: str) -> bool:
         """Return whether the user has excluded a line, or it reports a send, a confirmation or a failed attempt."""
@@ -246,13 +259,14 @@ def learn_shape(entries: Iterable[Entry], layout: FieldLayout, key: str | None) 
     if not layout.has_sequence:
         processes = (_find_value(one, layout.fields.get("process", ())) for _, one, _ in records)
         wordings = {frozenset(process.lower().split()) for process in processes}
+    taken = {at for at, one, _ in records if layout.words.kind(_find_value(one, layout.fields["kind"])) != SEND}
     shape = RecordShape(
         layout.words,
         key,
         {_find_value(one, layout.fields["key"]) for _, one, _ in records if key},
         labels,
         positions,
-        taken={at for at, one, _ in records if layout.words.kind(_find_value(one, layout.fields["kind"])) != SEND},
+        taken=set() if key and len(positions) < len(records) else taken,
         masks={_mask(position) for position in positions},
         span=range(min(numbers), max(numbers) + 1),
         skeletons={outline.skeleton for outline in outlines},

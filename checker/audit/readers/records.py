@@ -48,6 +48,8 @@ from .vocabulary import MAX_SCANNED_LENGTH, MAX_WORD_LENGTH, Vocabulary, says_fa
 
 BATCH_SIZE = 50_000
 MAX_DEPTH = 3
+MAX_DIGITS = 19
+"""A whole number with fewer fits into 64 bits."""
 NO_OUTCOME = -1
 """In place of an `Outcome`, for a row that says nothing about success or failure."""
 STACK_TRACE = re.compile(
@@ -97,10 +99,13 @@ def flatten_record(record: Record, depth: int = MAX_DEPTH) -> Record:
     return record | {f"{name}.{part}": value for name, parts in inner for part, value in parts.items()}
 
 
-def build_events_table(entries: Iterable[Entry], layout: FieldLayout, file: int, default: str) -> pa.Table:
+def build_events_table(
+    entries: Iterable[Entry], layout: FieldLayout, file: int, default: str, earlier: Sequence[pa.Table] = ()
+) -> pa.Table:
     """Convert entries to an `EVENTS` table. `default` is the execution name for events that have none.
 
-    Skipped lines follow the events of their batch, so the rows are not in the order of the lines.
+    Skipped lines follow the events of their batch, so the rows are not in the order of the lines. If a log comes in
+    small pieces, give the events just before these as `earlier`.
     """
     parts = [EVENTS.empty_table()]
     for batch in take_batches(entries, BATCH_SIZE):
@@ -110,7 +115,7 @@ def build_events_table(entries: Iterable[Entry], layout: FieldLayout, file: int,
         skipped = [(line, one) for line, one in batch if isinstance(one, Skipped) and not _is_mere_trace(one)]
         unread: list[Entry] = [(lines[row], records[row]) for row in find_unread_rows(rows, layout)]
         parts += [rows, _build_skipped_rows(skipped, file, default)] if skipped else [rows]
-        parts += build_suspect_rows([*unread, *skipped], layout, file, default)
+        parts += build_suspect_rows([*unread, *skipped], [*earlier, rows], layout, file, default)
     return pa.concat_tables(parts)
 
 
@@ -132,11 +137,33 @@ def find_unread_rows(events: pa.Table, layout: FieldLayout) -> list[int]:
     return list(np.flatnonzero(is_unread).tolist())
 
 
-def build_suspect_rows(unread: Iterable[Entry], layout: FieldLayout, file: int, default: str) -> list[pa.Table]:
-    """Return a further ignored row of `EVENTS` for each entry that could be a record, with its `word` and `text`."""
-    rows = []
+def _find_missing_positions(around: Sequence[pa.Table]) -> frozenset[str]:
+    """Return the positions that some `EVENTS` skip in the partitions that otherwise count by one."""
+    events = pa.concat_tables(table.select(["kind", "channel", "message"]) for table in around)
+    is_number = pc.and_(pc.utf8_is_decimal(events["message"]), pc.string_is_ascii(events["message"]))
+    is_number = pc.and_(is_number, pc.less(pc.binary_length(events["message"]), MAX_DIGITS))
+    events = events.filter(pc.and_(is_number, pc.not_equal(events["kind"], SEND)))
+    numbers = pa.table({"channel": events["channel"], "number": events["message"].cast(pa.int64())})
+    missing: set[int] = set()
+    for partition in numbers.group_by("channel", use_threads=False).aggregate([("number", "list")])["number_list"]:
+        own = np.unique(partition.values)
+        if 0 < int(own[-1] - own[0]) + 1 - len(own) <= max(2, len(own) // 10):
+            missing.update(np.setdiff1d(np.arange(own[0], own[-1]), own).tolist())
+    return frozenset(map(str, missing))
+
+
+def build_suspect_rows(
+    unread: Sequence[Entry], around: Sequence[pa.Table], layout: FieldLayout, file: int, default: str
+) -> list[pa.Table]:
+    """Return a further ignored row of `EVENTS` for each entry that could be a record, with its `word` and `text`.
+
+    `around` has the `EVENTS` among which the entries stand.
+    """
+    if not (unread and layout.shape):
+        return []
+    rows, missing = [], _find_missing_positions(around) if layout.has_sequence else frozenset()
     for line, entry in unread:
-        if layout.shape and (suspect := layout.shape.examine(entry)):
+        if suspect := layout.shape.examine(entry, missing):
             word, text = suspect
             rows.append({"execution": default, "kind": IGNORED, "file": file, "line": line, "word": word, "text": text})
     return [pa.Table.from_pylist(rows, EVENTS)] if rows else []

@@ -77,10 +77,10 @@ class TextReader:
             if (name := scan.find(wanted)) and normalise_name(name) == normalise_name(wanted):
                 fields[wanted] = fields.pop(name)
         step, is_left_out = templates.find_step(statement)
-        if self.names and not is_left_out and statement.wording not in templates.main:
+        if self.names and (statement.kind is None or not is_left_out) and statement.wording not in templates.main:
             # A group or a topic that only this line names would keep it from being compared with the others.
             fields = {name: value for name, value in fields.items() if self._is_usual_field(name)}
-            is_left_out = any(not scan.find(one) and normalise_name(one) in self.names for one in self.words.sought)
+            is_left_out |= any(not scan.find(one) and normalise_name(one) in self.names for one in self.words.sought)
         template, names, data = templates.spell(statement)
         stream = f"line {number}" if self.hides_partitions else names  # any line may then be of another one
         fields[STATEMENT] = "\t".join((template, stream, step, data))

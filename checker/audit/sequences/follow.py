@@ -15,6 +15,7 @@ import pyarrow as pa
 
 from precede.checker.support.errors import UsageError
 from precede.checker.support.verdicts import Verdict, verdict_exit_code
+from ..follow.rivals import MAX_LOOSE_TABLES
 from ..follow.stream import add_parser_shape, decode_lines, list_unread_readings, parse_lines
 from ..readers import detection
 from ..readers.detection import NDJSON, PRINTED_OBJECT, SAMPLE_LINES, LogFormat, ReadOptions
@@ -27,6 +28,7 @@ from ..readers.read_stats import LogSurvey, ReadStats
 from ..readers.records import build_events_table
 from ..readers.sources import Log
 from ..readings import Restate, format_readings
+from ..tables import EVENTS
 from .advice import Configure, Variant, compare_alternatives, describe_groupings
 from .field_summary import describe_fields
 from .grouping import list_grouping_fields, list_wider_rules
@@ -119,6 +121,7 @@ class _LineParser:
         self.pending: list[Line] = []  # lines that wait for the format to be known
         self.late_fields = LateFields(reading.fields)  # watches for fields that the first lines lack
         self.first_layout: FieldLayout | None = None  # that of the first lines with a consumer's record
+        self.recent = EVENTS.empty_table()  # the latest events, in which a late record has left a gap
         self.has_restarted = False  # whether the next events begin with the first line again
 
     @property
@@ -152,7 +155,10 @@ class _LineParser:
         entries = list(parse_lines(self.form, self.pending[:end]))
         if not self.form.parser:
             self.form = replace(self.form, layout=self.late_fields.extend(self.form.layout, entries))
-        events = build_events_table(entries, self.form.layout, 0, "")
+        events = build_events_table(entries, self.form.layout, 0, "", [self.recent])
+        self.recent = pa.concat_tables([self.recent, events])[-SAMPLE_LINES:]
+        if self.recent["line"].num_chunks > MAX_LOOSE_TABLES:
+            self.recent = self.recent.combine_chunks()
         self.pending, self.stats.log = self.pending[end:], replace(self.stats.log, form=self.form)
         self.stats.add(events)
         if self.stats.messages > self.stats.sends:  # some line is a consumer's
