@@ -117,7 +117,7 @@ class Shrinker:
 
     def _try_candidate(self, current: ViolatingRun, bounds: Bounds, script: Script) -> ViolatingRun | None:
         """Return the candidate's run if it violates the property and is smaller than `current`."""
-        if self.fixed_calls and bounds.processes != current.bounds.processes:
+        if (self.fixed_calls or self.loaded.size) and bounds.processes != current.bounds.processes:
             return None
         self.tried += 1
         self.steps += len(script)

@@ -26,7 +26,7 @@ from precede.checker.core.trace.replay import load_trace_model, replay
 from precede.checker.prover.refutations import replays_violation
 from precede.checker.search.directed.intents import ViolatingRun, build_script, replay_script
 from precede.checker.search.directed.minimization import ShrinkResult, record_found_run, shrink_trace
-from precede.checker.search.directed.reductions import remove_messages
+from precede.checker.search.directed.reductions import remove_messages, remove_process
 from precede.checker.search.directed.search import GuidedSearch
 from precede.checker.search.directed.shrinking import Shrinker
 from tests.common.fixtures import toy_models as toys
@@ -267,3 +267,13 @@ def test_removing_any_one_of_similar_messages_is_replayed_only_once(monkeypatch)
     monkeypatch.setattr(shrinker, "_replay_script", lambda bounds, script, lasso: replayed.append(len(script)))
     shrinker.shrink(ViolatingRun(schedule, script, bounds))
     assert replayed == [2, 4, 6]  # without two messages, without one, and with the processes renumbered
+
+
+@pytest.mark.parametrize(("size", "tried"), [(None, 3), (3, 0)])
+def test_no_work_is_spent_on_fewer_processes_than_a_models_size(size, tried) -> None:
+    loaded, bounds = replace(load_model("bss"), size=size), Bounds(3, 1, dests="broadcast")
+    schedule = (SendEvent(1, frozenset({2, 3})),)
+    script = build_script(Run(ModelCalls(loaded, bounds), bounds), schedule)
+    shrinker = Shrinker(loaded, "CausalOrder", reductions=(remove_process,))
+    shrinker.shrink(ViolatingRun(schedule, script, bounds))
+    assert shrinker.tried == tried
