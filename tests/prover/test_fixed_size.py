@@ -7,6 +7,7 @@ import pytest
 from precede import UsageError, prove
 from precede.checker.api.proof import ProveOptions
 from precede.checker.papers.proof_tasks import ModelProofTask
+from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.rule import driver
 from precede.checker.prover.invariants.rule.driver import prove_rule
 from precede.checker.support.errors import ModelError
@@ -33,8 +34,7 @@ def test_a_right_model_is_proved_for_its_size_and_runs_with_no_other(name, size)
 
 @pytest.mark.parametrize(("name", "verdict"), [
     *((name, "open") for name in ("LateLiteral", "LateMatrix", "LateThird", "LateIndex", "LateFourth", "LateKey")),
-    ("LateQueue", "open"), pytest.param("Triple", "open", marks=pytest.mark.every_change),
-    ("ThreeOfFour", "violated"), ("LateAlias", "violated"),
+    ("LateQueue", "open"), ("ThreeOfFour", "violated"), ("LateAlias", "violated"),
     ("LateDict", "outside the subset"), ("LateNamed", "outside the subset"),
 ])  # fmt: skip
 def test_a_wrong_model_is_not_proved(name, verdict):
@@ -62,7 +62,14 @@ def test_a_proof_for_two_processes_names_them_everywhere_and_is_none_for_three(t
     assert [check(path, seconds=120) for path in files] == ["confirmed"] * found.conditions
     assert all("; for exactly 2 processes\n" in path.read_text() for path in files)
     # The class Triple has the same code, and these formulas are in every cache now.
-    assert attempt("Triple").result.proved == []
+    wrong = attempt("Triple")
+    assert (wrong.verdict, wrong.result.proved, wrong.json["format"]) == ("open", [], "precede-theorem")
+
+
+@pytest.mark.samples
+def test_the_size_is_found_even_if_the_first_search_has_too_many_states(monkeypatch):
+    monkeypatch.setattr(theorem, "INITIAL_STATE_LIMIT", 10)
+    assert attempt("AssertedSliced").size == 4
 
 
 def test_runs_of_another_size_are_refused():

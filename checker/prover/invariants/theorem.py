@@ -185,7 +185,10 @@ class _ProofAttempt:
                 raise unprovable
             first = next((strategy for strategy in lookahead if not isinstance(strategy, Unsupported)), None)
             if first is None and (obstacle := next(strategies, None)):  # no proof can follow: report why
-                StrategyTrial(self.searches, self.hints).run(obstacle)
+                if takes_samples:  # they also show if the model is made for one size, with which it may be translated
+                    self.searches.take_samples()
+                if not outcome.violated:
+                    StrategyTrial(self.searches, self.hints).run(obstacle)
                 return
             bounded = self._continue_large_check(bounded, properties, first, may_lower_sends)
         self.searches.record_bounded_check(bounded)

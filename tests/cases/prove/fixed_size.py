@@ -320,6 +320,13 @@ class Sliced(CutBySlices):
         return {"clock": {1: 0, 2: 0, 3: 0}, "pending": []}
 
 
+class AssertedSliced(CutBySlices):
+    """It is refused at any size, and says by an assert that it has room for four processes."""
+    def start(self, me, processes):
+        assert processes <= 4
+        return super().start(me, processes)
+
+
 LATE = 10**9  # no run gets there, so only the induction can refuse these
 
 
