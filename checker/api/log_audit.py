@@ -414,12 +414,12 @@ class AuditOptions(SparkOptions):
 
 def run_audit(
     options: AuditOptions, progress: ProgressLine | None = None, on_line: Callable[[str], None] | None = None,
-    runs: int = 1, needs_json: bool = True,
+    needs_json: bool = True,
 ) -> AuditResult:  # fmt: skip
     """Audit the logs; with `follow`, pass each finding to `on_line` at once. Raises a PrecedeError for a mistake.
 
-    The result has up to `runs` traces of violations; with `html`, all that the page shows. Without `needs_json`,
-    it may lack what the text does not show.
+    The result has the trace of one violation; with `html`, all that the page shows. Without `needs_json`, it may
+    lack what the text does not show.
     """
     from precede.checker.audit import runner
     from precede.checker.audit.on_spark.cluster import Cluster
@@ -460,7 +460,7 @@ def run_audit(
             algorithm=algorithm,
             out=out,
             diagrams=options.diagrams,
-            traces=runner.MAX_TRACES if options.html else runs,
+            traces=runner.MAX_TRACES if options.html else 1,
             needs_costs=bool(needs_json or options.verbose or options.html or out),
             command=options.format_command(),
             restate=options.restate,

@@ -41,11 +41,10 @@ ENDED_EARLY = "a violation was found; --property searches for one that is left o
 class Discovery:
     """When a violation was found, and the schedule that leads to it.
 
-    `run` counts from 1. `steps` and `seconds` count from the start of the whole search.
+    `run` counts from 1. `seconds` count from the start of the whole search.
     """
 
     run: int
-    steps: int
     seconds: float
     schedule: Schedule
 
@@ -181,7 +180,7 @@ class GuidedSearch:
         """Record a violation that another search has found. Its property need not be one of this search."""
         name, stats = property_name(item), self.statistics
         self._properties[name] = self._undecided.pop(name, item)
-        stats.found[name] = Discovery(stats.runs, stats.steps, 0.0, schedule)
+        stats.found[name] = Discovery(stats.runs, 0.0, schedule)
 
     def explain(self, name: str) -> Counterexample:
         """Return the counterexample of a property for which `shrink` has been called."""
@@ -203,7 +202,7 @@ class GuidedSearch:
         stats.runs += 1  # not before: a run that is broken off does not count
         for name, steps in sorted(walk.violations.items()):
             del self._undecided[name]
-            stats.found[name] = Discovery(stats.runs, stats.steps + steps, watch.seconds, tuple(walk.schedule[:steps]))
+            stats.found[name] = Discovery(stats.runs, watch.seconds, tuple(walk.schedule[:steps]))
         self._count_events(walk)
         return walk
 
