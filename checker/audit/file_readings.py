@@ -34,9 +34,7 @@ from .process_readings import Files, compare_processes
 from .readers.read_stats import LogSurvey
 from .readers.sources import Log
 from .readings import PROCESS_QUESTION, Choice, require_agreement
-from .trials import MISFITS, Events, RowBatches, Trial
-
-__all__ = ["Decision", "Events", "FileReadings", "RowBatches"]
+from .trials import MISFITS, Events, Trial
 
 MAX_READINGS = 8
 """With more ways to name the processes, none is tried, and the user is asked."""

@@ -32,7 +32,7 @@ from .arrangement import Arrangement
 from .distributed.datasets import Block, Streams, merge_blocks
 from .execution import dictionary_encode
 from .execution_audit import LOCAL_ENGINE, LONG_LOG_EVENTS, AuditOptions, AuditOutcome, audit
-from .file_readings import Events, FileReadings, RowBatches
+from .file_readings import FileReadings
 from .file_relations import Query, compare_outlines, outline_events
 from .handlers.handler_order import DEFAULT_SKEW, OrderRules
 from .matching.message_ids import replace_column
@@ -52,6 +52,7 @@ from .replay.conformance import ModelChoice, load_replayable_model, require_repl
 from .replay.step_files import read_dependencies
 from .tables import IGNORED
 from .totals import Totals
+from .trials import Events, RowBatches
 
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame, SparkSession

@@ -39,7 +39,6 @@ from precede.proofs.minimality.minimal_cut import Cut
 from precede.proofs.minimality.minimal_facts import FactMinimiser, Optimum
 from .minimality_result import (
     INTERRUPT,
-    KINDS,
     MISSING,
     REDUNDANT,
     Facts,
@@ -47,22 +46,8 @@ from .minimality_result import (
     HolderFacts,
     MinimalityResult,
     WrongFact,
-    histogram_json,
 )
 from .past_cuts import PastKey, canonicalise, cut_of_copy, cut_of_state, is_causally_ordered, permute_fact
-
-__all__ = [
-    "KINDS",
-    "MISSING",
-    "REDUNDANT",
-    "HolderFacts",
-    "MinimalityResult",
-    "Recorder",
-    "WrongFact",
-    "check_minimality",
-    "group_by_past",
-    "histogram_json",
-]
 
 
 class Recorder:

@@ -16,7 +16,7 @@ from pyarrow import parquet
 from precede.checker.audit import runner
 from precede.checker.audit.on_spark import reading, splits
 from precede.checker.audit.output.report import build_json_report
-from precede.checker.audit.readers.sources import ReadOptions, detect_logs, find_logs, read_log
+from precede.checker.audit.readers.sources import ReadOptions, detect_logs, read_log
 from precede.checker.benchmarks.audit_workloads import write_spans
 from precede.checker.cli import run
 from tests.common.support.audit_comparison import assert_same
@@ -108,7 +108,7 @@ def test_the_splits_of_a_log_have_its_events_and_line_numbers(tmp_path, monkeypa
     lines = [line + end for line, end in zip(BAD.read_bytes().splitlines(), ends, strict=True)]
     (tmp_path / "a.ndjson").write_bytes(b"\xef\xbb\xbf" + b"".join(lines))
     parquet.write_table(parquet.read_table(PANDAS), tmp_path / "b.parquet", row_group_size=2)
-    logs = find_logs([tmp_path, GOOD], ReadOptions())
+    logs = detect_logs([tmp_path, GOOD], ReadOptions())
     parts = []
     for log in logs:
         if log.format == "Parquet":

@@ -13,9 +13,9 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.search.explicit.enumeration import iter_states
 from precede.models import Message, Packet, Step
 from precede.models.kimkim import Ids, KimKim, KimKimState
+from tests.common.support.state_searches import iter_states
 
 
 def single_step(steps: object) -> Step:

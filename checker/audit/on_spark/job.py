@@ -24,7 +24,6 @@ from ..distributed.partitioning import count_partitions
 from ..distributed.spans.interpretation import interpret_parsed
 from ..distributed.spans.parsing import SpanParser
 from ..execution_audit import AuditOptions
-from ..file_readings import Events, RowBatches
 from ..file_relations import Query, compare_outlines, outline_events
 from ..readers.detection import SPANS
 from ..readers.read_stats import LogSurvey
@@ -32,6 +31,7 @@ from ..readers.sources import Log, ReadOptions, no_logs_error
 from ..replay.step_files import find_relay_steps
 from ..sequences.rules import SequenceCounts, SequenceRules
 from ..tables import EVENTS, IGNORED
+from ..trials import Events, RowBatches
 from .cluster import Cluster
 from .datasets import to_frame
 from .executions import audit_executions

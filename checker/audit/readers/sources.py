@@ -43,7 +43,7 @@ from .span_survey import SpanSurvey
 from .span_tables import has_repeated_ids
 from .transaction_logs import advise_dataframe, name_spark_format
 
-__all__ = ["Log", "ReadOptions", "find_logs", "read_all", "read_log", "read_log_or_skip"]
+__all__ = ["Log", "ReadOptions", "read_all", "read_log", "read_log_or_skip"]
 
 MAX_LOGS = 100_000
 NON_LOG_SUFFIXES = {
@@ -115,11 +115,6 @@ def locate_logs(logs: Sequence[str], reading: ReadOptions) -> Iterator[list[LogP
             for piped in reading.piped:
                 message = message.replace(str(piped), reading.name(piped))
             raise EnvironmentProblem(message) from None
-
-
-def find_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -> list[Log]:
-    """Return the logs that `paths` name, ready for `read_log`. Raises EnvironmentProblem or UsageError."""
-    return read_spans(detect_logs(paths, reading), reading)
 
 
 @collect_garbage_rarely()

@@ -1,7 +1,7 @@
 """Show two runs side by side in the viewer: one schedule under two algorithms, and where they first differ.
 
-The parameter `called` is a viewer document's display name, `ahead` the number of nearby states to precompute, and
-`size` its limit in bytes. A joint trace, written by `precede compare`, runs two algorithms in lockstep.
+The parameter `ahead` is the number of nearby states to precompute for a viewer document, and `size` its limit in bytes.
+A joint trace, written by `precede compare`, runs two algorithms in lockstep.
 """
 
 from __future__ import annotations
@@ -48,11 +48,7 @@ class Side(NamedTuple):
 
 
 def build_view(
-    trace: Trace | TlaTrace,
-    called: str = "",
-    model: ModelSource = None,
-    ahead: int | None = None,
-    size: int = MAX_DATA_BYTES,
+    trace: Trace | TlaTrace, model: ModelSource = None, ahead: int | None = None, size: int = MAX_DATA_BYTES
 ) -> Document:
     """Return the document of a trace, with a second run beside it if there is an obvious one.
 
@@ -62,12 +58,11 @@ def build_view(
     if not isinstance(trace, Trace):
         from .tla_document import build_tla_document  # a third of a second, which a model's page saves
 
-        return build_tla_document(trace, called)
+        return build_tla_document(trace)
     if sides := _split_joint_trace(trace):
         longer, shorter = sides
         last = Difference(len(trace.steps), "Here precede compare found that their control information differs.")
-        document = side_by_side(longer, shorter, ahead, size, known=None if shorter.stop or not trace.steps else last)
-        return document | {"called": called or document["called"]}
+        return side_by_side(longer, shorter, ahead, size, known=None if shorter.stop or not trace.steps else last)
     is_ablated = trace.is_ablated
     is_built_in = model is None and find_built_in(trace.model) is not None
     if is_built_in and (is_ablated or non_default_readings(trace)):
@@ -77,8 +72,8 @@ def build_view(
             changed = Side("the changed algorithm" if is_ablated else "this reading", trace)
             document = side_by_side(changed, rerun(trace, usual, name), ahead, size)
             document["beside"]["shown"] = False
-            return document | {"called": called or document["called"]}
-    return build_document(trace, called, model, ahead, size)
+            return document
+    return build_document(trace, model=model, ahead=ahead, size=size)
 
 
 def build_comparison(joint: Trace, models: tuple[LoadedModel, LoadedModel], explanation: str) -> Document:

@@ -38,8 +38,8 @@ MOMENT = re.compile(r"\b(in|after) step (\d{1,9})|in the initial state")
 WORD = re.compile(r'(?<![."\w])\w+')
 
 
-def build_tla_document(trace: TlaTrace, called: str = "") -> dict[str, Any]:
-    """Return the document for a run. `called` is its display name."""
+def build_tla_document(trace: TlaTrace) -> dict[str, Any]:
+    """Return the document for a run."""
     pool = Pool()
     messages = find_messages(trace)
     processes = messages.processes if messages else []
@@ -71,7 +71,7 @@ def build_tla_document(trace: TlaTrace, called: str = "") -> dict[str, Any]:
         arrow_fields = _message_fields(messages, process_numbers)
     return {
         "tla": True,
-        "called": called or trace.module,
+        "called": trace.module,
         "about": about,
         "verdict": trace.failure and verdict_of(trace),
         **({"isExample": True} if trace.example else {}),

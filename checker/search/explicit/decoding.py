@@ -15,9 +15,6 @@ from .states.state_vectors import CRASHES, DUPLICATES, FAULT_BITS, LOSSES, RESTA
 from .steps.local_steps import SIMULTANEOUS
 from .storage.tables import Array
 
-GlobalState = tuple[tuple[tuple[State, Past], ...], frozenset[tuple[Packet, Past]]]
-"""Per process (model state, past), and the packets in transit with the past before their own sends."""
-
 
 class PacketInTransit(NamedTuple):
     """A packet or signal in transit, and the send event of its message (None for a signal)."""
@@ -163,20 +160,9 @@ class Decoder:
         sent = self.decode_send(event) if event else None
         return PacketInTransit(self.space.model.copies[packets.copy[number]], sent)
 
-    def decode_packet(self, number: int) -> tuple[Packet, Past]:
-        """Return a message's packet as the model sees it, and the causal past before its send."""
-        packet, sent = self.decode_transit(number)
-        assert isinstance(packet, Packet) and sent is not None
-        return packet, sent.past
-
     def packet_numbers(self, row: Array) -> list[int]:
         """Return the numbers of the packets in transit."""
         return [number for number in row[self.space.system.head :].tolist() if number]
-
-    def state(self, row: Array) -> GlobalState:
-        """Decode a state vector of a direct model (one without buffers, relays or signals)."""
-        locals_ = row[: self.space.processes].tolist()
-        return tuple(map(self.decode_local, locals_)), frozenset(map(self.decode_packet, self.packet_numbers(row)))
 
     def decode_full_state(self, row: Array) -> FullState:
         """Decode a state vector of any model."""

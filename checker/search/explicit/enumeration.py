@@ -10,12 +10,11 @@ import numpy as np
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.scenario import Scenario
 from precede.checker.support.errors import CallDoesNotReturn
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import INTERRUPTED
 from precede.models import Packet, Signal
-from .decoding import FullState, GlobalState
+from .decoding import FullState
 from .path_decoding import PathDecoder
 from .searches.breadth_first import BreadthFirstSearch
 from .searches.search import Search, record_early_stop
@@ -25,7 +24,7 @@ from .storage.tables import Array
 
 
 def iter_full_states(calls: ModelCalls, bounds: Bounds) -> Iterator[FullState]:
-    """Like `iter_states`, for any model and any faults."""
+    """Yield every reachable global state once, as Python values, in breadth-first order."""
     return (search.decoder.decode_full_state(row) for search, row in _all_rows(calls, bounds))
 
 
@@ -38,15 +37,10 @@ def iter_transitions(calls: ModelCalls, bounds: Bounds) -> Iterator[tuple[FullSt
             yield before, paths.classify(row, action), search.decoder.decode_full_state(after)
 
 
-def iter_states(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> Iterator[GlobalState]:
-    """Yield every reachable global state once, as Python values, in breadth-first order."""
-    return (search.decoder.state(row) for search, row in _all_rows(calls, bounds, scenario))
-
-
-def _all_rows(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> Iterator[tuple[Search, Array]]:
+def _all_rows(calls: ModelCalls, bounds: Bounds) -> Iterator[tuple[Search, Array]]:
     """Yield each reachable row with its search. Raises KeyboardInterrupt if Ctrl-C stops the search."""
     with LimitMonitor(Limits(), None) as watch:
-        search = BreadthFirstSearch.over(StateSpace(calls, bounds, scenario, judge_facts=False), watch)
+        search = BreadthFirstSearch.over(StateSpace(calls, bounds, None, judge_facts=False), watch)
         yield from ((search, row) for level in search.levels() for rows in level for row in rows)
         if watch.reason is not None:
             raise KeyboardInterrupt

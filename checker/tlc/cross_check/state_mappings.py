@@ -238,5 +238,3 @@ STATE_MAPPINGS: dict[str, StateMapping] = {
     "oracle": StateMapping(lambda state: {"History": _map_oracle_past(state.past)}, _map_oracle_past),
 }
 """The state mapping of each model; a model that is not listed uses the default mapping."""
-
-__all__ = ["STATE_MAPPINGS"]

@@ -6,16 +6,24 @@ ambiguous steps of a model's paper.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from hypothesis import strategies as st
 
 from precede.checker.core.bounds import CHANNELS, DESTS, Bounds
+from precede.checker.core.causal_past import Past
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
 from precede.checker.core.semantics import Run
 from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.enumeration import iter_full_states
+from precede.models import Packet, State
 
 ALL_PROPERTIES = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
+
+GlobalState = tuple[tuple[tuple[State, Past], ...], frozenset[tuple[Packet, Past]]]
+"""Per process (model state, past), and the packets in transit with the past before their own sends."""
 
 small_bounds = st.builds(
     Bounds,
@@ -30,6 +38,13 @@ small_bounds = st.builds(
 def explore_model(model: str, bounds: Bounds, keep: str, *readings: str) -> Result:
     """Explore a built-in model with the explicit-state engine, in the storage mode `keep`."""
     return explore(ModelCalls(load_model(model, readings), bounds), bounds, ALL_PROPERTIES, keep=keep)
+
+
+def iter_states(calls: ModelCalls, bounds: Bounds) -> Iterator[GlobalState]:
+    """Yield every reachable global state of a direct model (one without buffers, relays or signals) once."""
+    for state in iter_full_states(calls, bounds):
+        transit = frozenset((packet, sent.past) for packet, sent in state.transit)
+        yield tuple((local.state, local.past) for local in state.locals), transit
 
 
 def comparable_fields(result: Result) -> list[object]:

@@ -13,8 +13,8 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
 from precede.checker.core.semantics import Run
 from precede.checker.search.explicit import explore
-from precede.checker.search.explicit.enumeration import iter_states
 from tests.common.oracles.reference_explorer import ReferenceExplorer, StateGraph, to_direct_state
+from tests.common.support.state_searches import iter_states
 
 ASYNCHRONOUS_CHANNELS = tuple(channel for channel in CHANNELS if channel != "rendezvous")
 ALL_PROPERTIES = ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality")

@@ -18,7 +18,6 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.tla_specs import require_expressible
 from precede.checker.search.explicit import explore
-from precede.checker.search.explicit.enumeration import iter_states
 from precede.checker.support.errors import UsageError
 from precede.checker.tlc.cross_check.comparison import compare_results
 from precede.checker.tlc.cross_check.runner import run_tlc
@@ -26,6 +25,7 @@ from precede.models.catalog import CATALOG
 from tests.common.oracles.reference_explorer import ReferenceExplorer, to_direct_state
 from tests.common.support.java import needs_java
 from tests.common.support.sampling import choose_seeds
+from tests.common.support.state_searches import iter_states
 
 pytestmark = pytest.mark.slow
 

@@ -26,17 +26,17 @@ from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
 from precede.checker.search.explicit import explore
-from precede.checker.search.explicit.decoding import GlobalState
-from precede.checker.search.explicit.enumeration import iter_states
 from precede.checker.search.explicit.symmetry import process_symmetry
 from precede.checker.support.errors import UsageError
 from precede.models import Message, Packet, Step
 from precede.models.null import Null
 from tests.common.support.state_searches import (
     ALL_PROPERTIES,
+    GlobalState,
     assert_counterexamples_replay,
     comparable_fields,
     explore_model,
+    iter_states,
 )
 
 MODELS = ("rst", "ks", "jang")

@@ -13,9 +13,9 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.result import PropertyResult
 from precede.checker.search.explicit import explore
-from precede.checker.search.explicit.enumeration import iter_states
 from precede.checker.support.errors import UsageError
 from precede.models import Message
+from tests.common.support.state_searches import iter_states
 
 BOUNDS = Bounds(processes=3, sends=3)
 

@@ -15,11 +15,11 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.search.explicit.checks.property_monitors import PropertyMonitor
 from precede.checker.search.explicit.decoding import Decoder
-from precede.checker.search.explicit.enumeration import iter_states
 from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.search.explicit.steps.abstraction_levels import FULL, LIGHT
 from precede.checker.search.explicit.storage.tables import Array
 from precede.checker.search.histories.closure import Closure
+from tests.common.support.state_searches import iter_states
 
 pytestmark = pytest.mark.every_change
 
@@ -55,7 +55,8 @@ def test_the_closure_has_exactly_the_pairs_of_reachable_global_states(bounds: Bo
     locals_ = {
         (decoder.decode_local(o), int(space.pasts.owner[space.locals.past[o]])): o for o in range(space.locals.size[0])
     }
-    packets = {decoder.decode_packet(q): q for q in range(1, int(space.packets.size[0]))}
+    decoded = {q: decoder.decode_transit(q) for q in range(1, int(space.packets.size[0]))}
+    packets = {(packet, sent.past): q for q, (packet, sent) in decoded.items()}
     reachable_pairs = set()
     for states, transit in iter_states(calls, bounds):
         for packet, past in transit:

@@ -106,16 +106,3 @@ from .representation import (
     without_none,
 )
 from .strings import EnumWord, SymString, Words, is_word, merge_strings, possible_words, strings_equal
-
-__all__ = [
-    "ITERABLE_ONLY", "LOGGER", "MISSING", "MUTABLE_COLLECTIONS", "SEQUENCES", "SETS", "VECTOR_KINDS", "Branch",
-    "Default", "EnumWord", "FormattedString", "Intrinsic", "KeyedStruct", "Keys", "Maybe", "Mixed", "Opaque", "Origin",
-    "PerProcess", "SymCollection", "SymString", "SymTuple", "Transient", "TruthOnly", "Unpadded", "Unreadable",
-    "Untracked", "Value", "Words", "all_parts", "any_item", "branches", "compares_fields", "contains", "describe",
-    "direct_parts", "drop_branches", "equal", "field_of", "filter_branches", "find_by_key", "forget_indexes",
-    "group_members", "has_any", "has_several", "is_a", "is_array", "is_boolean", "is_integer", "is_mutable",
-    "is_ordered", "is_padded", "is_process_set", "is_sequence", "is_vector", "is_word", "key_of", "map_terms", "merge",
-    "merge_cases", "merge_strings", "origins_of", "pad", "plain_copy", "possible_words", "sites_of", "split_optional",
-    "strings_equal", "subset", "substitute", "terms_of", "to_bool", "to_int", "tuple_of", "unordered_branches", "unpad",
-    "value_of", "vector", "with_default", "with_origins", "without_none",
-]  # fmt: skip
