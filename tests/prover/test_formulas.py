@@ -76,7 +76,9 @@ def test_only_a_whole_definition_is_abbreviated():
      ["k, d range over the processes 1 to n", "t ranges over the integers", "k.t is message t of k"]),
 ])  # fmt: skip
 def test_the_legend_declares_only_the_variables_of_the_formulas(formula, notes):
-    induction = SimpleNamespace(vocabulary=VOCABULARY, theory=None, strategy=SimpleNamespace(notes={}))
+    induction = SimpleNamespace(
+        vocabulary=VOCABULARY, theory=SimpleNamespace(size=None), strategy=SimpleNamespace(notes={})
+    )
     listing = list_invariant([Conjunct("state", formula, "")], induction, 0)
     assert listing.notes == notes
     assert ("itemize" in listing.as_json()["latex"]) == bool(notes)  # TeX refuses an empty list
