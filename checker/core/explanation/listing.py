@@ -86,7 +86,8 @@ def _skip_moves(link: Link) -> Link | None:
 def _describe_call(run: RunLog, call: Call, first_index: int) -> ModelCall:
     def describe(value: Any, path: Path, link: Link, packet: int | None) -> AssignedPart:
         line = describe_link(link)
-        moment = line.execution and line.execution.moment
+        is_of_this_call = link.log is call.log  # an earlier one may have made a packet that was stored
+        moment = line.execution.moment if line.execution and is_of_this_call else None
         return AssignedPart(name_part(value, path, first_index), line.file, line.line, packet, moment)
 
     assigned = [describe(call.after, path, link, None) for path, link in list_assigned(run, call)]
