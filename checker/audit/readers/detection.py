@@ -295,7 +295,7 @@ def _sample_lines(lines: Iterable[Line]) -> list[Line]:
 
 
 def _unknown_format_message(path: LogPath, head: str, options: ReadOptions) -> str:
-    if "\0" in head[:4096]:
+    if re.search("[\0\ue000-\uf8ff]", head[:4096]):  # bytes that were taken for UTF-16 give private characters
         return f"{path}: a binary file, but not Parquet; unpack an archive, and save a spreadsheet as CSV"
     lines = (line for block in encodings.read_blocks(path) for line in encodings.split_block(*block))
     number, line = next(lines, (1, ""))

@@ -57,7 +57,8 @@ def test_a_trace_stores_shows_and_replays_the_names(tmp_path, capsys):
     model, file = f"{CASES}:AckNack", tmp_path / "trace.json"
     assert run(["check", model, "--sends", "3", "--verbose", "--trace", str(file)]) == 12
     assert run(["trace", "show", str(file)]) == 0
-    assert capsys.readouterr().out.count("Nack(number=1)") == 4  # two signals, each sent and received
+    # Each command shows the signal sent and received, and twice in the reason for the release.
+    assert capsys.readouterr().out.count("Nack(number=1)") == 8
     trace = read_trace(file)
     assert trace.stored_classes() == {"Ack", "Nack"}
     assert replay(trace, model).same and isinstance(replay_trace(trace, model), Replay)
