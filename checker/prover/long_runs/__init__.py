@@ -48,6 +48,7 @@ def run_long(
     on_progress: Callable[[str], None] = lambda text: None,
     unproved: Collection[str] = (),
     plan: Callable[[Collection[int]], list[Workload]] | None = None,
+    records_failure: bool = True,
 ) -> LongRuns:
     """Check properties in long runs of a model. A built-in property is given by its name.
 
@@ -57,7 +58,8 @@ def run_long(
     properties. `effort` multiplies the budget of each run. `on_progress` may raise to stop the work. `plan` gives
     other workloads than the usual ones, from the constants in the model's code.
 
-    Raises ModelError or PropertyError if the user's code raises before any violation.
+    Raises ModelError or PropertyError if the user's code raises before any violation. With `records_failure`, the
+    error's `report` has the run, which may take long to record.
     """
     remove_patch()  # the work must not depend on whether an earlier search has left its probes in the model's code
     functions = [item.function for item in properties if not isinstance(item, str)]
@@ -75,7 +77,8 @@ def run_long(
         try:
             with hold_back_prints("any"), coverage.record():
                 meter = WorkMeter(code.files, coverage)
-                violated = _BudgetedRun(workloads[0], calls, remaining, meter, on_progress).execute(result)
+                run = _BudgetedRun(workloads[0], calls, remaining, meter, on_progress)
+                violated = run.execute(result, records_failure)
         except (ModelError, PropertyError):
             if result.violation is None:
                 raise
@@ -114,7 +117,7 @@ class _BudgetedRun:
         self._run = Simulator(calls, workload.processes, properties, self._poll, meter)
         self._stopped: str | None = None  # why the run is shorter than planned
 
-    def execute(self, result: LongRuns) -> str | None:
+    def execute(self, result: LongRuns, records_failure: bool) -> str | None:
         """Make the run, add it to the result, and return the name of the property that it violates, if any."""
         run, violated = self._run, None
         try:
@@ -129,7 +132,7 @@ class _BudgetedRun:
                 violation.cause = describe_drop(run, violation)
         except (ModelError, PropertyError) as error:
             failure = type(error)(f"{error}, in a long run of {self._measure()}")
-            if result.violation is None:  # otherwise the violation is reported instead
+            if records_failure and result.violation is None:  # a violation is reported instead
                 processes = self._workload.processes
                 failure.report = record_failure(self._calls, processes, tuple(run.schedule), self._properties, error)
             raise failure from error

@@ -44,7 +44,7 @@ class BackgroundRuns:
             gc.enable()  # the pool collects only between requests, and these are long
             if request == self._blocked_sender.request:
                 return _FOUND if find_blocked_sender(problem.calls, lambda text: None) else _NOT_BLOCKED
-            runs = run_long(problem.calls, problem.properties, effort)
+            runs = run_long(problem.calls, problem.properties, effort, records_failure=False)  # the parent repeats it
             return _FOUND if runs.violations else pickle.dumps(runs)
 
         if worker_count() > 1 and can_fork():
