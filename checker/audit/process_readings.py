@@ -253,13 +253,15 @@ def _list_joinings(pairs: Collection[Block]) -> list[list[Block]] | None:
             grown += [[block | {name} if block is chosen else block for block in blocks] for chosen in fitting]
             if not (fitting and is_in_clique):
                 grown.append([*blocks, frozenset([name])])
-        if len(partitions := grown) > MAX_JOININGS**2:
+        partitions = grown
+        if len(partitions) > MAX_JOININGS**2:
             return None
 
     def is_maximal(blocks: list[Block]) -> bool:
         return not any(all(other <= partners[name] for name in one) for one, other in combinations(blocks, 2))
 
-    joinings = [[block for block in blocks if len(block) > 1] for blocks in filter(is_maximal, partitions)]
+    maximal = filter(is_maximal, partitions)
+    joinings = [[block for block in blocks if len(block) > 1] for blocks in maximal]
     return joinings if len(joinings) <= MAX_JOININGS else None
 
 

@@ -215,7 +215,8 @@ def _find_logs_with_steps(request: AuditRequest, logs: Sequence[Log]) -> dict[in
 def _read_dependencies(request: AuditRequest, logs: Sequence[Log]) -> dict[str, dict[int, int]]:
     """Return, by the name of each log of a semantic model, on what its sends depend."""
     local = (log.path for log in logs if isinstance(log.path, Path) and os.path.isfile(locate_steps(log.path)))
-    return {request.read_options.name(path): found for path in local if (found := read_dependencies(path))}
+    by_name = {request.read_options.name(path): read_dependencies(path) for path in local}
+    return {name: dependencies for name, dependencies in by_name.items() if dependencies}
 
 
 def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any]:

@@ -249,7 +249,8 @@ def learn_shape(entries: Iterable[Entry], layout: FieldLayout, key: str | None) 
             break
     if not records:
         return None
-    positions, outlines = {position for position, _, _ in records}, [outline for _, _, outline in records]
+    positions = {position for position, _, _ in records}
+    outlines = [outline for _, _, outline in records]
     labels = set.intersection(*({name for name, one in own.values if one == at} for at, _, own in records))
     labels = {*map(normalise_inner_name, (*labels, *layout.words.sought[:1], *layout.words.aliases))} - {""}
     numbers = [int(position[:40]) for position in positions if position.isdecimal()] or [0]
@@ -260,13 +261,16 @@ def learn_shape(entries: Iterable[Entry], layout: FieldLayout, key: str | None) 
         processes = (_find_value(one, layout.fields.get("process", ())) for _, one, _ in records)
         wordings = {frozenset(process.lower().split()) for process in processes}
     taken = {at for at, one, _ in records if layout.words.kind(_find_value(one, layout.fields["kind"])) != SEND}
+    if key and len(positions) < len(records):  # each key counts by itself
+        taken = set()
+    keys = {_find_value(one, layout.fields["key"]) for _, one, _ in records if key}
     shape = RecordShape(
         layout.words,
         key,
-        {_find_value(one, layout.fields["key"]) for _, one, _ in records if key},
+        keys,
         labels,
         positions,
-        taken=set() if key and len(positions) < len(records) else taken,
+        taken=taken,
         masks={_mask(position) for position in positions},
         span=range(min(numbers), max(numbers) + 1),
         skeletons={outline.skeleton for outline in outlines},

@@ -98,7 +98,8 @@ def _list_contents(value: Any) -> _Contents | None:
         kinds = set(map(type, level))
         if len(parts) > MAX_CACHED_PARTS or not all(map(_is_transparent, kinds)):
             return None
-        if not (containers := {kind for kind in kinds if not issubclass(kind, LEAVES)}):
+        containers = {kind for kind in kinds if not issubclass(kind, LEAVES)}
+        if not containers:
             return _Contents(parts, sizes)
         level = [part for part in level if type(part) in containers]
         mutable = [part for part in level if isinstance(part, MUTABLE_COLLECTIONS)]

@@ -133,7 +133,10 @@ def name_messages(names: DisplayNames, messages: Iterable[MessageId]) -> list[st
             runs[-1].append(name)
         else:
             runs.append([name])
-    return [text for run in runs for text in ([f"{run[0]} to {run[-1]}"] if len(run) >= MIN_RANGE else run)]
+    texts: list[str] = []
+    for run in runs:
+        texts += [f"{run[0]} to {run[-1]}"] if len(run) >= MIN_RANGE else run
+    return texts
 
 
 def _increment_name(name: str) -> str | None:
