@@ -166,7 +166,8 @@ class LoggedProgress(ProgressLine):
             super().update(text)
         elif time.monotonic() >= self._due:
             with suppress(OSError):
-                print(text, file=self._stream, flush=True)
+                self._stream.write(f"{text}\n")
+                self._stream.flush()
             self._due, self._pause = time.monotonic() + self._pause, min(2 * self._pause, MAX_PAUSE)
 
 

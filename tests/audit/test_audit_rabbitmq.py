@@ -43,7 +43,7 @@ def find_reordered(ledger):
 def test_the_audit_names_every_order_that_was_applied_out_of_order(python, port, tmp_path, library, setup):
     subprocess.run([python, "-B", APPLICATIONS / "rabbit_shop.py", library, setup, str(port), tmp_path], check=True)
     recorded = find_reordered(tmp_path / "ledger.txt")
-    result = precede.audit(tmp_path / "spans.json", key="messaging.conversation_id")
+    result = precede.audit(tmp_path / "spans.json", key="messaging.conversation_id", skew=0)
     if setup == "healthy":
         assert (recorded, result.exit_code, result.as_json()["evaluated"]) == (set(), 0, 2), result
     elif setup in ("invoice-first", "requeue"):

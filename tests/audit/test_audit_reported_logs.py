@@ -69,10 +69,11 @@ def test_the_two_sides_of_a_fix_session_are_told_apart(name, exit_code, answer, 
 
 @pytest.mark.parametrize("options", ["", "--field text="])
 def test_the_advice_for_the_members_of_a_group_leads_to_their_repeats(options, run):
-    code, (headline, advice, *_) = run(f"member1.log member2.log --sequence Offset --deliver got {options}")
-    assert code == 3 and "--deliver WORD" not in headline
-    code, (headline, *_) = run(advice)
-    assert code == 12 and "in demo/1; 3 repeats in 11 records" in headline
+    code, lines = run(f"member1.log member2.log --sequence Offset --deliver got --other starting,stopping {options}")
+    assert code == 3 and "--deliver WORD" not in lines[0]
+    for _ in range(1 if options else 2):  # one question is about the files, and the other about the wording
+        code, lines = run(next(line for line in lines if "precede audit " in line))
+    assert code == 12 and "in demo/1; 3 repeats in 11 records" in lines[0]
 
 
 def test_the_field_in_which_records_of_one_position_differ_is_named(run):

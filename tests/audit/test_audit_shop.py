@@ -17,7 +17,7 @@ SHOP = Path(__file__).parents[2] / "docs" / "guides" / "shop.py"
 def test_the_audit_names_every_order_that_the_shop_applied_out_of_sequence(tmp_path, setup):
     spans = tmp_path / "spans.json"
     recorded = set(runpy.run_path(str(SHOP))["run_shop"](setup, spans))
-    result = precede.audit(spans, key="order.id")
+    result = precede.audit(spans, key="order.id", skew=0 if setup == "competing" else None)  # all share this clock
     named = {*result.keys["early"], *result.keys["race"]}
     if setup in ("healthy", "sharded"):
         assert (recorded, named, result.exit_code) == (set(), set(), 0)

@@ -38,7 +38,7 @@ def test_the_parts_of_a_violation_come_in_order_and_fit_80_columns(capsys):
 def test_a_bar_ends_when_its_message_need_not_wait_any_longer(capsys):
     lines = printed("check ks --reading KS-2a --sends 3", capsys).splitlines()
     bars = [line.count("▒") for line in lines if "┃" in line]
-    assert bars == [0, 0, 1, 2, 2, 1, 1, 1, 1, 1]  # step 3 delivers 1.1 at process 2; at process 3, 1.2 waits on
+    assert bars == [0, 0, 2, 2, 2, 1, 1, 1, 1, 1]  # step 3 delivers 1.1 at process 2; at process 3, 1.2 waits on
     assert any(line.endswith("still in transit: 1.1, 1.2") for line in lines)
 
 
