@@ -19,11 +19,11 @@ from precede.checker.support.files import write_text
 
 CHECKER = Path(__file__).parents[2] / "checker"
 PROGRAMS = (
-    "replicas/wrappers/", "cli/", "entrance/__main__.py", "programs/examples/", "core/trace/regression.py",
-    "/readers/regex_process.py", "live/member.py",
+    "replicas/wrappers/", "cli/", "entrance/__main__.py", "programs/examples/", "/readers/regex_process.py",
+    "live/member.py",
 )  # fmt: skip
-"""Path fragments of the files that are programs, or the body of an exported one, and so may print. The last two are
-child processes that reply on their standard output."""
+"""Path fragments of the files that are programs, and so may print. The last two are child processes that reply on their
+standard output."""
 FORBIDDEN = {"print", "exit", "quit", "SystemExit", "sys.exit", "sys.stdout.write", "sys.stderr.write", "make_console"}
 
 

@@ -1,13 +1,16 @@
 """A model that is made for one number of processes is proved for that number, and its theorem serves for no other."""
 
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from precede import UsageError, prove
 from precede.checker.api.proof import ProveOptions
+from precede.checker.core.problem_options import build_problem
 from precede.checker.papers.proof_tasks import ModelProofTask
 from precede.checker.prover.invariants import theorem
+from precede.checker.prover.invariants.fixed_size import prove_strongest
 from precede.checker.prover.invariants.rule import driver
 from precede.checker.prover.invariants.rule.driver import prove_rule
 from precede.checker.support.errors import ModelError
@@ -89,3 +92,13 @@ def test_the_delivery_rule_is_proved_for_the_size_too(monkeypatch):
     assert (found.exit_code, found.verdict, found.json["format"]) == (0, "outside the subset", "precede-sized-theorem")
     assert "the delivery rule is proved for exactly 3 processes" in found
     assert "\n  write `for held in list(state['pending']):` without `enumerate`" in found
+
+
+def test_a_limit_in_the_attempt_for_the_size_keeps_a_known_violation(tmp_path):
+    source = 'from precede.models.catalog import CATALOG\nclass Sized(CATALOG["null"]):\n    processes = 3\n'
+    (tmp_path / "sized.py").write_text(source)
+    violated = SimpleNamespace(verdict="violated", violated=True, stopped=None)
+    outcomes = [violated, SimpleNamespace(verdict="open", violated=False, stopped="the time limit")]
+    problem = build_problem(f"{tmp_path}/sized.py:Sized")
+    assert prove_strongest(problem, lambda _: outcomes.pop(0), keeps_processes=False, keeps_sends=False) is violated
+    assert not outcomes

@@ -6,7 +6,7 @@ on without further sends or faults.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
 from pathlib import Path
 from random import Random
@@ -41,8 +41,10 @@ def locate(reference: str, test_file: str) -> str:
     return f"{found}:{name}" if name else str(found)
 
 
-def assert_holds(run: Run, schedule: Sequence[Event], property: str | None, loop: int | None = None) -> None:
-    """Apply the events to `run`, let it come to its end, and print each step. Raises AssertionError for a violation.
+def assert_holds(
+    run: Run, schedule: Sequence[Event], property: str | None, loop: int | None = None, *, log: Callable[[str], None]
+) -> None:
+    """Apply the events to `run`, let it come to its end, and `log` each step. Raises AssertionError for a violation.
 
     `property` is a built-in name, a claim, or "file.py:function". With None, the model must only not raise ModelError.
     A repair of one property of deliveries may not violate the others that the model is checked for by default.
@@ -56,16 +58,16 @@ def assert_holds(run: Run, schedule: Sequence[Event], property: str | None, loop
             if index == loop:
                 repetition.observe(run, None)
             try:
-                taken = _apply(run, event, monitor)
+                taken = _apply(run, event, monitor, log)
             except ImpossibleStep as error:
-                print("skipped:", error)
+                log(f"skipped: {error}")
                 loop = None
                 continue
             if loop is not None and index >= loop:
                 repetition.observe(run, taken)
         if loop is not None and repetition.is_fair_violation(run):
             raise AssertionError(f"{property} is violated: the steps from {loop + 1} on repeat for ever")
-        _finish(run, monitor)
+        _finish(run, monitor, log)
     if property and split_file_reference(property) and not monitor.evaluated:
         raise AssertionError(f"{property} was never evaluated in this run")
 
@@ -81,25 +83,25 @@ def _select_tested(run: Run, property: str | None) -> tuple[str | UserProperty, 
     return (*tested, *(name for name in DELIVERY_PROPERTIES if name in defaults))
 
 
-def _apply(run: Run, event: Event, monitor: Monitor) -> StepTaken:
+def _apply(run: Run, event: Event, monitor: Monitor, log: Callable[[str], None]) -> StepTaken:
     before = dict(run.locals)
     taken = run.apply(event)
     step = describe(event, taken.message, taken.called)
-    print(step, "| delivers", [message[:2] for message in taken.delivered])
+    log(f"{step} | delivers {[message[:2] for message in taken.delivered]}")
     _require_none(monitor.wrong_after(run, before, taken), f"by the step `{step}`")
     if monitor.is_stuck(run):
         raise AssertionError(f"{DELIVERY.name} is violated: after `{step}`, a message can never be delivered")
     return taken
 
 
-def _finish(run: Run, monitor: Monitor) -> None:
+def _finish(run: Run, monitor: Monitor, log: Callable[[str], None]) -> None:
     """Take further steps. If they do not end, they must at least have met each liveness property."""
     watchers = {name: LoopMonitor(name) for name in LIVENESS if name in monitor.names}
     for watcher in watchers.values():
         watcher.observe(run, None)
     events = choose_further_events(run)
     for event in islice(events, MAX_FURTHER_STEPS):
-        taken = _apply(run, event, monitor)
+        taken = _apply(run, event, monitor, log)
         for watcher in watchers.values():
             watcher.observe(run, taken)
     if next(events, None) is not None:

@@ -35,7 +35,7 @@ schedule = [
 def test_run():
     model = load_model({model}, {readings!r}, {settings!r})
     run = Run(ModelCalls(model, bounds), bounds{scenario})
-    assert_holds(run, schedule, {property}{loop})
+    assert_holds(run, schedule, {property}{loop}, log=print)
 
 
 if __name__ == "__main__":

@@ -44,6 +44,8 @@ def prove_strongest(
     sends = problem.bounds.sends if keeps_sends else _choose_sends(problem.bounds, size)
     bounds = replace(problem.bounds, processes=size, sends=sends)
     sized = attempt(replace(problem, calls=ModelCalls(replace(problem.calls.loaded, size=size), bounds), bounds=bounds))
+    if general is not None and general.violated and sized.stopped and not sized.violated:
+        return general  # a limit must not cost a counterexample that is already known
     if general is None or general.violated or sized.violated or not any(general.count_proved()):
         return sized
     return max(general, sized, key=Outcome.count_proved)  # the first of equals
