@@ -37,7 +37,7 @@ RUNS_FILE = "runs.json"
 MAX_MODELS = 8
 """The number of colours that the plot has."""
 SHORTENED_NOTE = (
-    "the header grows with every message, so the runs were shortened, and longer ones give more bytes and memory; "
+    "the header was still growing, so the runs were shortened, and longer ones may give more bytes and memory; "
     "with --warmup or --measured, no run is shortened"
 )
 
