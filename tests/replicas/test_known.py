@@ -207,6 +207,7 @@ def test_the_page_and_the_exports_of_a_wrong_result_do_not_name_no_failure():
     assert run(["trace", "export", "bug.json", "--to", "itf", "-o", "a.json"]) == 0
     meta = json.loads(Path("a.json").read_text())["#meta"]
     assert meta["description"].endswith(": the replica's own check is violated")
+    meta["precede"] = json.loads(meta["precede"])
     assert meta["precede"]["violation"].pop("property") == "NoFailure" and "NoFailure" not in str(meta)
 
 
