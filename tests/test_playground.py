@@ -106,6 +106,7 @@ def without_times(result):
 
 
 @pytest.mark.external
+@pytest.mark.samples
 def test_under_node_the_manuals_small_checks_print_what_the_installed_command_prints(built, run_installed):
     files = {"circle.py": CIRCLE} | extract_files((ROOT / "docs/guides/checking.md").read_text("utf-8")) | THRIFTY
     lines = SMALL_CHECKS.strip().splitlines()
@@ -117,6 +118,7 @@ def test_under_node_the_manuals_small_checks_print_what_the_installed_command_pr
 
 
 @pytest.mark.external
+@pytest.mark.samples
 def test_under_node_random_models_get_the_same_verdicts_and_counts(built, run_installed):
     files = {"random_models.py": (ROOT / "tests/common/fixtures/random_models.py").read_text("utf-8")}
     random, lines = Random(int(os.environ.get("PRECEDE_TEST_SEED", 0))), []

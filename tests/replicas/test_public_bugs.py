@@ -149,7 +149,8 @@ def test_yjs_converges_but_a_key_that_is_only_overwritten_can_vanish(install):
 
 def test_waku_sds_delivers_the_messages_of_one_sender_out_of_order(install):
     def in_order(view):
-        return view == ["a", "d", "g"][: len(view)]
+        sent_among_two, sent_among_three = ["a", "c", "e"], ["a", "d", "g"]
+        return view in (sent_among_two[: len(view)], sent_among_three[: len(view)])
 
     def check_release(version):
         replica = shutil.copy(Path(__file__).with_name("sds.mjs"), install(f"@waku/sds@{version}"))
