@@ -11,7 +11,7 @@ from operator import is_
 from types import AsyncGeneratorType, CoroutineType, FunctionType, GeneratorType, MethodType, ModuleType
 from typing import Any, Generic, NamedTuple
 
-from precede.checker.support.job_caches import around_all_jobs
+from precede.checker.support.job_caches import around_all_jobs, per_job
 from precede.checker.support.text import find_common_prefix
 from precede.models import Model
 from ..model_calls.values import MAX_DEPTH
@@ -111,6 +111,7 @@ def _list_contents(value: Any) -> _Contents | None:
     return None
 
 
+@per_job
 @lru_cache(maxsize=1024)
 def _is_transparent(kind: type) -> bool:
     """Return whether an instance of a class cannot change, or only by referring to other objects."""
