@@ -167,4 +167,5 @@ def test_the_advice_on_the_grouping_is_the_same(spark, tmp_path):
     log = tmp_path / "a.ndjson"
     log.write_text("".join(json.dumps({"seq": seq, "source": "ab"[seq % 2]}) + "\n" for seq in (1, 2, 4, 3)))
     report = assert_same(log, spark, sequence="seq")
-    assert (report["grouping"], report["alternative"]["verdict"]) == (["source"], "violated")
+    assert (report["grouping"], report["verdict"]) == (["source"], "incomplete")
+    assert [reading["command"].split()[-1] for reading in report["readings"]] == ["sender=", "sender=source"]

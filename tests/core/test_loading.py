@@ -222,7 +222,7 @@ def test_an_invalid_file_gets_a_specific_one_line_error(case: str, tmp_path: Pat
 
 def test_a_binary_file_or_a_folder_is_refused(tmp_path: Path) -> None:
     path = tmp_path / "binary.py"
-    path.write_bytes(b"\xff\xfe\x00")
+    path.write_bytes(b"\xff\xfe")
     with pytest.raises(SpecificationError, match=r"is not a Python file: .*missing encoding declaration"):
         load_model(f"{path}:A")
     path.write_bytes(b"\n\n\xff")

@@ -29,6 +29,7 @@ ONE_WAY = {"scenario": SCENARIOS / "two-in-a-row.txt"}
 SAFETY = {"property": "Integrity"}  # a restarted sender can use up any number of timers before the loss
 QUESTION_AND_ANSWER = {"scenario": SCENARIOS / "question-and-answer.txt"}
 LOSS_AND_DUPLICATE = {"lose": 1, "duplicate": 1}
+HIDDEN_STATE = {"merge_states": False}  # the bug remembers something that the program does not report as its state
 
 PROBLEMS = {
     "two messages": (["ks"], TWO_MESSAGES | LOSS_AND_DUPLICATE),
@@ -62,7 +63,7 @@ BUGS = {
     "a refused call is not undone": (
         ("process.Process._copy_state", "self._codec.decode(self._packed_state)",
          "vars(self).setdefault(self._packed_state.hex(), self._codec.decode(self._packed_state))"),
-        [CARELESS], {"scenario": SCENARIOS / "question-answer-thanks.txt"}, "CausalOrder",
+        [CARELESS], {"scenario": SCENARIOS / "question-answer-thanks.txt"} | HIDDEN_STATE, "CausalOrder",
     ),
     "waiting packets are not offered again": (
         ("backlog.Backlog.forget_refusals", "if self._refused:", "if False:"), ["ks"], QUESTION_AND_ANSWER, "Delivery",

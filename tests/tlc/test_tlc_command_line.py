@@ -232,6 +232,7 @@ REWORDED = re.compile(
     r"(?s:TLC threw an unexpected.*?exception was a \S+)|(?s:Attempted to apply the operator overridden.*?error:)"
     r"|line \d+, col \d+ to line \d+, col \d+ of module \w+|\(Use the -nowarning.*|Assumption.*is false"
     r"|\tat .*|(?<=cannot handle )the|util\.Assert\$TLCRuntimeException|TLC was unable to fingerprint"
+    r"|Successor state is not completely specified.*not (?:assigned|defined):"
 )
 
 
