@@ -156,7 +156,7 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None, *, ma
         if not problem.calls.model.direct and outcome.verdict != Verdict.PROVED:
             from precede.checker.prover.invariants.rule.driver import prove_rule
 
-            prove_rule(outcome, hints, options.effort, seconds, text_callback(progress), flags)
+            prove_rule(outcome, hints, options.effort, seconds, text_callback(progress), flags, also_sought)
         return outcome
 
     with use_workers(options.workers), exclusive_solver(), hinting_at_self_messages(problem):

@@ -65,6 +65,7 @@ def test_the_rule_of_a_textbook_model_is_proved_and_the_model_is_not(name):
     assert rule["proved"] == (FIFO if "fifo" in name else CAUSAL) and rule["invariant"], result
     assert rule["agrees"] and rule["agrees_within"] == {"processes": 3, "sends": 2} and rule["long_runs"]
     assert text.splitlines()[1].startswith("the delivery rule is proved for any number of processes and broadcasts")
+    assert "Integrity was not checked" not in text
     assert f"the code for {rule['buffer']} is not proved, and agrees with the rule in all runs of 3 processes" in text
     assert "the invariant of the rule" in text and "direct = True" not in text and text.count("--verbose") == 1
     result.result.verbose = True

@@ -41,18 +41,19 @@ SAFETY = (CAUSAL_ORDER.name, FIFO_ORDER.name, INTEGRITY.name)
 
 def prove_rule(
     outcome: Outcome, hints: Sequence[UserProperty], effort: int, seconds: float | None, on_text: Callable[[str], None],
-    flags: Sequence[str] = (),
+    flags: Sequence[str] = (), also_sought: Sequence[str | UserProperty] = (),
 ) -> None:  # fmt: skip
     """Fill in `outcome.rule`, if the model is neither proved nor refuted, and only buffers what a direct one refuses.
 
     `seconds` is the time limit of the whole attempt. At it, or at Ctrl-C, the outcome keeps what is known so far.
-    `flags` are as in `explain_outcome`.
+    `flags` are as in `explain_outcome`, and `also_sought` as in `prove_model`.
     """
     if outcome.verdict not in (Verdict.OPEN, Verdict.UNSUPPORTED) or outcome.stopped or not _may_have_rule(outcome):
         return
     started = time.monotonic()
     deadline = None if seconds is None else started + seconds - outcome.seconds
     searches = Searches(outcome, effort, deadline, lambda text: on_text(f"the delivery rule: {text}"))
+    searches.also_sought = also_sought
     try:
         time_limit = nullcontext() if seconds is None else poll_stuck_calls(lambda _: searches.seconds_left())
         with time_limit, closing(searches.background):
@@ -148,7 +149,7 @@ def _prove(searches: Searches, problem: Problem, names: tuple[str, ...], hints: 
     return prove_model(
         replace(problem, properties=names), hints, seeds=searches.outcome.seeds, effort=searches.effort,
         seconds=searches.seconds_left(), on_text=searches.on_text, tests_open=False, records_long_run=False,
-        keep_induction=True,
+        keep_induction=True, also_sought=searches.also_sought,
     )  # fmt: skip
 
 
