@@ -55,6 +55,18 @@ def follow_keys(text, window=1000, size=2000, **rules):
     return follow(chunks, "log", options, window, lines.append, OrderRules("key", **rules)), lines
 
 
+def collect_violated_keys(lines):
+    """Return the keys of the printed violations that no later line withdraws."""
+    keys_by_place = {}
+    for line in lines:
+        place, _, text = line.partition(": ")
+        if text.startswith("withdrawn"):
+            keys_by_place[place].pop()
+        elif named := re.match(r"violation: .*\(key (\w)", text):
+            keys_by_place.setdefault(place, []).append(named[1])
+    return {key for keys in keys_by_place.values() for key in keys}
+
+
 @pytest.mark.parametrize("write", [to_ndjson, to_otlp])
 @pytest.mark.parametrize("seeds", [range(8), pytest.param(choose_seeds(100), marks=pytest.mark.slow)], ids=len)
 def test_following_names_the_keys_of_the_oracle(write, seeds):
@@ -62,7 +74,7 @@ def test_following_names_the_keys_of_the_oracle(write, seeds):
         records, rules = random_keyed_run(seed), choose_rules(seed)
         keys, pairs, _ = check_keys(records, **rules)
         code, lines = follow_keys(write(records), **rules)
-        named = set(re.findall(r"violation: .*\(key (\w)", "\n".join(lines)))
+        named = collect_violated_keys(lines)
         assert (code, named) == (expected_exit_code(keys, pairs), keys["early"] | keys["race"]), (seed, lines)
 
 

@@ -197,4 +197,4 @@ def test_a_warmed_cache_has_every_kernel_and_no_compiler_is_loaded(tmp_path: Pat
     assert len(called) > 80
     assert called - {name.rpartition("-")[0] for name in compiled} == set()
     assert run("-c", CHECK).splitlines()[-1] == "loaded"
-    assert run("-m", "precede.checker.cli.build_kernels", "--check").endswith("kernels compiled now: 0\n")
+    assert run("-m", "precede", "warm-cache").endswith("kernels compiled now: 0\n")

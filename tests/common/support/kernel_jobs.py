@@ -61,7 +61,7 @@ def _explore_with_worker_tasks() -> dict[str, list[str]]:
 
 def _search_with_reduction() -> list[Any]:
     """Search with partial-order reduction, which `check` uses only for large problems."""
-    from precede.checker.core.problem import build_problem
+    from precede.checker.core.problem_options import build_problem
     from precede.checker.search.explicit.explore import explore
 
     problem = build_problem("hybrid-buffering", processes=2, sends=2, losses=1)
