@@ -1,4 +1,4 @@
-"""The *readings* of a log: the ways to take its files, processes, ordering groups and clocks, each with its command.
+"""The readings of a log: the ways to take its files, processes, ordering groups and clocks, each with its command.
 
 `require_agreement` is the one rule for all of them: "holds" and "violated" need every plausible reading to agree.
 Otherwise the audit is incomplete, and the user gets a `Choice`. Which readings are plausible is decided in

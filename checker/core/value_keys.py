@@ -12,7 +12,7 @@ that is its own tree contains one.
 That holds for immutable values. A search builds a value with mutable objects anew for each call, so its tree leaves
 that work to `marshal` where it can. Lists and dicts that hold only ints, strings, Booleans, None and each other are
 their own trees, and any other such value becomes `(index in the table, *parts)`. An immutable part of another type is a
-*leaf*: its place has the bytes of its own key, by which it is looked up instead of built. The key of the whole is that
+leaf: its place has the bytes of its own key, by which it is looked up instead of built. The key of the whole is that
 of a list with the tree as its only item.
 """
 

@@ -1,6 +1,6 @@
 """Tell whether a line that was not read could be a record, by its likeness to the first records of its log.
 
-Such a *suspect* makes the audit incomplete until --other names a word of it. A line is suspect if it has a position or
+Such a suspect makes the audit incomplete until --other names a word of it. A line is suspect if it has a position or
 a message id. A number under another name counts as one in each of these cases:
 
 - The records around the line have skipped that position.
