@@ -57,7 +57,9 @@ def test_a_notebook_names_cells_and_shows_the_frames_of_the_model_and_the_run(ju
 def test_after_autoreload_the_prover_advises_a_restart_which_helps(jupyter, tmp_path):
     (tmp_path / "base.py").write_text(WRONG)
     load = "%load_ext autoreload\n%autoreload 2\nimport precede\nfrom base import Clocks"
-    (refused,) = run_cells(jupyter, tmp_path, load, f"%%writefile base.py\n{RIGHT}", "precede.prove(Clocks)")
+    # Only a job before the edit lets precede see that %autoreload has applied all of it.
+    check, edit = "first = precede.check(Clocks, sends=1, strict=False)", f"%%writefile base.py\n{RIGHT}"
+    (refused,) = run_cells(jupyter, tmp_path, load, check, edit, "precede.prove(Clocks)")
     assert "restart the kernel" in refused and "no remedy" not in refused
     assert run_cells(jupyter, tmp_path, load, "precede.prove(Clocks).exit_code") == ["0"]
 

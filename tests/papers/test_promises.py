@@ -116,7 +116,8 @@ def test_a_check_without_extra_messages_prints_a_command_that_has_some(model, de
 @pytest.mark.slow
 def test_minimality_without_facts_says_in_its_verdict_that_it_is_not_optimality():
     result = precede.check(f"{CASES / 'matrix.py'}:Matrix", sends=3, property="Minimality")
-    (restriction,) = result.json["restrictions"]
+    restriction, unchecked = result.json["restrictions"]
+    assert unchecked == "Integrity was not checked"
     assert result.holds and "is not the optimality" in restriction and restriction in str(result).splitlines()[1]
 
 

@@ -186,10 +186,10 @@ def test_a_slow_check_says_once_why_it_repeats_every_call(start, reason, in_fold
     assert [line.partition("the model's ")[2] for line in lines] == ([reason] if reason else [])
 
 
-def test_a_violated_check_near_its_end_is_finished_and_has_the_fields_of_both_releases():
+def test_a_violated_check_near_its_end_is_finished_and_has_the_counts_of_one_engine():
     result = check(f"{CASES}/both.py:Stale", crash=1, workers=1)
     assert (result.exit_code, result.sending["blocked"], result.properties["Integrity"].verdict) == (12, False, "holds")
-    assert result.distinct_states == 1_437_594 and result.pairs is not None
+    assert result.distinct_states == 1_437_594 and result.pairs is None
 
 
 def test_no_symmetry_is_accepted_where_none_is_used():
