@@ -722,16 +722,32 @@ def test_what_a_file_assigns_in_another_module_does_not_outlive_it(notebook, pla
     assert [verdict("mine.py"), verdict("lax.py")] == ["holds", "violated"]
 
 
-@pytest.mark.every_change
-@pytest.mark.parametrize("imports_again", [False, True])
-def test_an_edit_counts_after_the_caller_has_unloaded_the_module(notebook, imports_again):
+def edit_and_unload_settings(imports_again):
     write({"settings.py": "STRICT = 1", "mine.py": tuned("from settings import STRICT")})
     importlib.import_module("mine")
     write({"settings.py": "STRICT = 0"})
     del sys.modules["settings"]
     if imports_again:
         importlib.import_module("settings")
+
+
+@pytest.mark.every_change
+@pytest.mark.parametrize("imports_again", [False, True])
+def test_an_edit_counts_after_the_caller_has_unloaded_the_module(notebook, monkeypatch, imports_again):
+    monkeypatch.setattr(sys, "dont_write_bytecode", True)
+    edit_and_unload_settings(imports_again)
     assert follow_advice("mine.py") == ["mine"] and verdict("mine.py") == "violated"
+
+
+@pytest.mark.every_change
+@pytest.mark.parametrize("imports_again", [False, True])
+def test_an_import_from_stale_bytecode_is_refused_after_unloading(notebook, monkeypatch, imports_again):
+    monkeypatch.setattr(sys, "dont_write_bytecode", False)
+    edit_and_unload_settings(imports_again)
+    if not imports_again:
+        assert follow_advice("mine.py") == ["mine"]
+    assert sys.modules["settings"].STRICT == 1  # Python has missed an edit of equal size and time
+    assert follow_advice("mine.py") == ["settings", "mine"] and verdict("mine.py") == "violated"
 
 
 def test_a_reload_that_reads_the_environment_reaches_the_importers(notebook, monkeypatch):
