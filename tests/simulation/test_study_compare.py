@@ -143,12 +143,13 @@ def test_violations_and_errors_are_reported(compare, words, code, said):
 def test_only_a_default_run_whose_header_keeps_growing_is_shortened(compare, capsys, words, is_shortened):
     """The k-th header of each of 3 processes has 100 k bytes, so 1 MiB is reached after about 84 sends of each."""
     load = ["--processes", "3", "--seeds", "1", "--delay-shape", "constant", "--json", "runs.json"]
-    assert run(["study", "compare", *load, *words.split()]) == 0
+    assert run(["study", "compare", *load, *words.split()]) == (3 if is_shortened else 0)
     (row,) = json.loads(Path("runs.json").read_text())["runs"]
-    assert ("the runs were shortened" in capsys.readouterr().out) == is_shortened
+    assert ("incomplete: mine.py:Counting: the header kept growing" in capsys.readouterr().out) == is_shortened
+    costs = ("bytes", "memory", "estimated_bytes", "estimated_memory", "processor_seconds")
+    assert {row[name] is None for name in costs} == {is_shortened}
     if is_shortened:
         assert row["warmup"] == row["measured"] == pytest.approx(42, abs=2) and row["growth"] > 1.3
-        assert row["bytes"] == pytest.approx(100 * 63, rel=0.1)
     else:
         assert (row["warmup"], row["measured"]) == (45, 1000)
 

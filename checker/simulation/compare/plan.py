@@ -52,6 +52,9 @@ MAX_CHANNEL_WARMUP = 90_000
 """The most copies of a run that are spent on that. It bounds the time, and leaves the run short enough to check."""
 CHANGED_VARIABLES = "changed_variables"
 """The entry of a run's metrics that names the variables outside the processes' states that it has changed, if any."""
+COSTS_OF_HEADERS = ("bytes", "memory", "estimated_bytes", "estimated_memory", "processor_seconds")
+"""The metrics that a shortened run leaves out, since it would understate them."""
+
 _cached_schedule = lru_cache(maxsize=1)(generate_schedule)
 
 
@@ -209,8 +212,9 @@ def measure(task: Task, on_progress: Callable[[float], None] = lambda share: Non
                 ).run_and_measure()
     except HeaderGrows as growth:
         length = dict.fromkeys(("warmup", "measured"), growth.args[0] // (2 * task.load.processes))
-        return measure(task._replace(load=replace(task.load, **length), may_shorten=False), on_progress) | length
-    except (PrecedeError, MemoryError):
+        shorter = task._replace(load=replace(task.load, **length), may_shorten=False)
+        return measure(shorter, on_progress) | length | dict.fromkeys(COSTS_OF_HEADERS)
+    except PrecedeError, MemoryError:
         raise
     except (Exception, SystemExit) as error:
         raise ModelError(f"{task.description}: the model failed with {format_exception(error)}") from error
@@ -240,6 +244,6 @@ def _read_cached(file: Path) -> dict[str, Any] | None:
         stored = json.loads(read_bytes(file, "run", MAX_CACHE_FILE_BYTES))
         metrics = dict(stored["figures"])
         is_valid = stored["checksum"] == _digest(metrics) and all(math.isfinite(x or 0) for x in metrics.values())
-    except (PrecedeError, ValueError, TypeError, KeyError, RecursionError):
+    except PrecedeError, ValueError, TypeError, KeyError, RecursionError:
         return None
     return metrics if is_valid else None

@@ -37,8 +37,8 @@ RUNS_FILE = "runs.json"
 MAX_MODELS = 8
 """The number of colours that the plot has."""
 SHORTENED_NOTE = (
-    "the header was still growing, so the runs were shortened, and longer ones may give more bytes and memory; "
-    "with --warmup or --measured, no run is shortened"
+    "the header kept growing, so the runs were shortened, and their bytes, memory and processor time not measured; "
+    "give --measured for runs of a fixed length"
 )
 
 
@@ -126,8 +126,9 @@ class LoadComparison(MeasurementResult):
 
     @property
     def is_complete(self) -> bool:
-        """Whether all runs were finished, and could have shown an early delivery."""
-        return not (self.missing or self.unchecked or any(row["cut_off"] for row in self.rows))
+        """Whether all runs were finished at their full length, and could have shown an early delivery."""
+        is_cut = any(row["cut_off"] for row in self.rows) or any(map(self._is_shortened, self.tasks))
+        return not (self.missing or self.unchecked or is_cut)
 
     @property
     def restrictions(self) -> list[str]:
@@ -138,8 +139,6 @@ class LoadComparison(MeasurementResult):
             clauses += describe_changes(self._changed_variables[task.name])
             if task.engine == "kernel" and task.loaded.name == "rst" and task.load.processes > MAX_RST_PROCESSES:
                 clauses.append(f"above {MAX_RST_PROCESSES} processes, the times are those of jang")
-            if self._is_shortened(task):
-                clauses.append(SHORTENED_NOTE)
             for clause in clauses:
                 names.setdefault(clause, []).append(task.name)
         return [f"{', '.join(dict.fromkeys(models))}: {clause}" for clause, models in names.items()]
@@ -158,6 +157,8 @@ class LoadComparison(MeasurementResult):
         text_columns = rows[0].index("model"), len(rows[0]) - 1  # the last has remarks, such as "violated"
         cells = format_table(rows, right=[column for column in range(len(rows[0])) if column not in text_columns])
         remarks = [*summary.format_remarks(self.points), *self.unchecked]
+        if shortened := dict.fromkeys(task.name for task in self.tasks if self._is_shortened(task)):
+            remarks.append(f"incomplete: {', '.join(shortened)}: {SHORTENED_NOTE}.")
         return [*self.caption, *self.restrictions, "", *cells, "", *remarks]
 
     def as_json(self) -> dict[str, Any]:
