@@ -131,7 +131,7 @@ def describe_import(path: str) -> dict[str, Any]:
     """Return the names that a dotted path offers, and all that a module defines; nothing if the import fails."""
     try:
         value = pkgutil.resolve_name(path)
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         return {}
     members = vars(value).items() if inspect.ismodule(value) else ()
     defined = {name: {} for name, member in members if getattr(member, "__module__", None) == path}

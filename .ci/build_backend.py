@@ -6,13 +6,12 @@ under a name that type checkers read (PEP 561) and Python cannot import. It also
 which is not on the path: there mypy, pyright and import-linter check the sources under their installed names.
 """
 
-# ruff: noqa: UP036
 import sys
 
 # pip reads `requires-python` only after it has run this file, which every Python 3.6 or newer must be able to parse.
-if sys.version_info < (3, 11):
+if sys.version_info < (3, 15):
     sys.exit(
-        f"precede needs Python 3.11 or newer, and this is Python {sys.version.split()[0]}: "
+        f"precede needs Python 3.15 or newer, and this is Python {sys.version.split()[0]}: "
         "docs/troubleshooting.md says how to get one"
     )
 

@@ -2,7 +2,7 @@
 
 A compiled kernel cannot be traced, so the tests first run with kernels as plain Python. Those that are then too slow,
 or that need compiled kernels, run again with them; so do all commands that a test starts. The figures for kernels are
-therefore lower bounds. From Python 3.14 on, tracing is much cheaper. The exit code is that of the last run of pytest.
+therefore lower bounds. The exit code is that of the last run of pytest.
 
 This file is also the pytest plugin of the first run.
 """
@@ -38,7 +38,7 @@ def pytest_configure() -> None:
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_call() -> Generator[None, None, None]:
+def pytest_runtest_call() -> Generator[None]:
     """Fail a test that is too slow. The signal is repeated, since a test may catch the exception."""
     signal.signal(signal.SIGPROF, lambda *_: pytest.fail("too slow with kernels as plain Python", pytrace=False))
     signal.setitimer(signal.ITIMER_PROF, LONGEST_TEST_SECONDS, 1)

@@ -72,7 +72,7 @@ def update_cache(traces: list[Path]) -> None:
 def _read_entry(name: str) -> dict[str, Any]:
     try:
         return json.loads((CACHE / f"{name}.json").read_text("utf-8"))
-    except (FileNotFoundError, ValueError):  # not drawn yet, or half written
+    except FileNotFoundError, ValueError:  # not drawn yet, or half written
         return {}
 
 

@@ -144,7 +144,7 @@ def _parse_module(module: ModuleType) -> ast.Module | None:
     """Return the syntax tree of a module; None if it has no source, as in a notebook."""
     try:
         return ast.parse(Path(vars(module)["__file__"]).read_bytes())
-    except (KeyError, TypeError, OSError, SyntaxError, ValueError):
+    except KeyError, TypeError, OSError, SyntaxError, ValueError:
         return None
 
 

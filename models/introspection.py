@@ -1,4 +1,4 @@
-"""Reads signatures, annotations, globals and bytecode alike on every version of Python.
+"""Reads signatures, annotations, globals and bytecode alike on Python 3.15 and on the playground's 3.14.
 
 Since 3.14, Python evaluates an annotation when it is read, which fails for a name that only type checkers import. Since
 3.15, a global may be a placeholder for a lazy import. The checker and the runtime read a user's code through this file.
@@ -11,14 +11,12 @@ import dis
 import inspect
 import sys
 import types
+from annotationlib import Format
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from types import CodeType, FunctionType, MappingProxyType, MethodType
 from typing import Any
-
-if sys.version_info >= (3, 14):
-    from annotationlib import Format
 
 LAZY_IMPORT: Any = getattr(types, "LazyImportType", None)
 FROZEN_DICT: Any = getattr(builtins, "frozendict", None)
@@ -29,9 +27,8 @@ ANNOTATION_FUNCTIONS = ("__annotate__", "__annotate_func__")
 
 def read_signature(function: Callable[..., Any]) -> inspect.Signature:
     """Return the names, kinds and defaults of the parameters. Raises TypeError or ValueError, as `inspect` does."""
-    if sys.version_info >= (3, 14):  # the format is for classes and other callable objects
-        return inspect.signature(_remove_annotations(function), annotation_format=Format.STRING)
-    return inspect.signature(_remove_annotations(function))
+    # The format is for classes and other callable objects.
+    return inspect.signature(_remove_annotations(function), annotation_format=Format.STRING)
 
 
 def _remove_annotations(function: Any) -> Any:
@@ -60,9 +57,7 @@ def copy_without_annotations(function: FunctionType) -> FunctionType:
 def read_annotations(cls: type) -> dict[str, Any]:
     """Return the annotations in the body of a class, with placeholders for undefined names; none if they fail."""
     with suppress(Exception):
-        if sys.version_info >= (3, 14):
-            return inspect.get_annotations(cls, format=Format.FORWARDREF)
-        return inspect.get_annotations(cls)
+        return inspect.get_annotations(cls, format=Format.FORWARDREF)
     return {}
 
 

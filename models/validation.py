@@ -237,7 +237,7 @@ def _fits(attribute: str, value: Any, properties: Properties) -> bool:
 def _accepts(function: Callable[..., Any], arguments: Iterable[str]) -> bool:
     try:
         read_signature(function).bind(*arguments)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
     return True
 

@@ -1,6 +1,5 @@
-"""precede works with the lowest and newest allowed versions, on each declared Python, and with only a few packages."""
+"""precede works with the lowest and newest allowed versions, and with only a few packages."""
 
-import json
 import os
 import re
 import shutil
@@ -31,7 +30,6 @@ COMMANDS = {
     "explore rst --sends 2 --out tables": 0,
 }
 """Commands with their exit codes."""
-VERSIONS = re.findall(r"Python :: (3\.\d+)", " ".join(PROJECT["classifiers"]))
 needs_micromamba = pytest.mark.skipif(not shutil.which("micromamba"), reason="needs micromamba, which installs Python")
 
 
@@ -82,7 +80,6 @@ def install_and_use(folder, pins=()):
 
 @pytest.mark.external
 @pytest.mark.release_only
-@pytest.mark.skipif(sys.version_info >= (3, 12), reason="the lowest versions have wheels for the lowest Python only")
 def test_the_lowest_versions_work(tmp_path):
     venv.create(tmp_path / "environment", with_pip=True)
     floors = [
@@ -101,24 +98,6 @@ def test_the_lowest_versions_work(tmp_path):
 def test_the_newest_versions_work_on_the_newest_python(tmp_path):
     install_python(tmp_path, "python")
     install_and_use(tmp_path)
-
-
-@pytest.mark.external
-@pytest.mark.release_only
-@needs_micromamba
-@pytest.mark.parametrize("version", VERSIONS)
-def test_the_tests_of_the_readme_pass_under_a_path_with_a_space(version, tmp_path):
-    install_python(tmp_path, f"python={version}")
-    clone = tmp_path / "My Projects/precede"
-    output("git", "clone", ROOT, clone, cwd=tmp_path)
-    command = re.search(r"^.*\.venv/bin/pytest$", (ROOT / "README.md").read_text("utf-8"), re.MULTILINE)[0]
-    variables = {name: value for name, value in os.environ.items() if not re.match("PYTHON|PYTEST|PRECEDE_TEST", name)}
-    variables["PATH"] = f"{tmp_path}/environment/bin:{os.environ['PATH']}"
-    subprocess.run(["sh", "-c", command], cwd=clone, env=variables, check=True)
-    long_tests = [clone / ".venv/bin/pytest", "-m", "sweep", "tests/python_versions"]
-    subprocess.run(long_tests, cwd=clone, env=variables, check=True)
-    assert output(clone / ".venv/bin/python", "--version", cwd=tmp_path).startswith(f"Python {version}.")
-    shutil.rmtree(clone)  # more than a gigabyte
 
 
 @needs_posix
@@ -145,9 +124,11 @@ def test_the_small_installation_of_the_manual_checks_and_proves(tmp_path):
     assert refused.returncode == 153 and "`pip install msgpack`" in refused.stderr, refused.stderr
 
 
-def test_the_workflow_tries_each_declared_version_of_python():
-    assert PROJECT["requires-python"] == f">={VERSIONS[0]}"
-    assert f"python: {json.dumps(VERSIONS)}" in (ROOT / ".github/workflows/ci.yml").read_text()
+def test_the_workflows_and_the_version_file_name_the_required_python():
+    version = (ROOT / ".python-version").read_text("utf-8").strip()
+    workflows = "".join(file.read_text("utf-8") for file in (ROOT / ".github/workflows").iterdir())
+    assert PROJECT["requires-python"] == f">={version}"
+    assert set(re.findall(r'python-version: "(.*)"', workflows)) == {version}
 
 
 @pytest.mark.external

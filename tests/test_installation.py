@@ -6,7 +6,6 @@ import shutil
 import subprocess
 import sys
 import tomllib
-from itertools import product
 from pathlib import Path
 
 import pytest
@@ -28,10 +27,10 @@ SYSTEMS = {
     "Debian 12, x86-64": ("x86_64-manylinux_2_36", "linux", "x86_64"),
 }
 """uv's name, `sys_platform` and `platform_machine`. Later systems, such as Ubuntu 24.04, take the same wheels."""
-PYTHONS = ("3.11", "3.12", "3.13", "3.14")
+PYTHON = "3.15"
 PYSPARK_NEEDS = ["grpcio-status", "zstandard"]
 """What `pyspark[connect]` adds. PySpark itself is pure Python, and has no wheel anywhere."""
-TOO_OLD = "precede needs Python 3.11 or newer, and this is Python 3.9"
+TOO_OLD = "precede needs Python 3.15 or newer, and this is Python 3.9"
 
 
 @pytest.fixture(scope="module")
@@ -41,10 +40,10 @@ def uv(tmp_path_factory):
     return shutil.which("uv", path=folder / "bin")
 
 
-def resolve(uv, requirements, system, python, *options):
+def resolve(uv, requirements, system, *options):
     """Return the versions that uv chooses."""
     command = [uv, "pip", "compile", "-", "--quiet", "--no-annotate", "--no-header", "--python", sys.executable]
-    command += ["--python-platform", SYSTEMS[system][0], "--python-version", python, *options]
+    command += ["--python-platform", SYSTEMS[system][0], "--python-version", PYTHON, *options]
     text = "\n".join(line for line in requirements if not line.startswith("pyspark"))
     variables = os.environ | {"MACOSX_DEPLOYMENT_TARGET": "13.0"}
     ended = subprocess.run(command, input=text, env=variables, capture_output=True, text=True)
@@ -54,19 +53,18 @@ def resolve(uv, requirements, system, python, *options):
 
 @pytest.mark.external
 @pytest.mark.release_only
-@pytest.mark.parametrize("python", PYTHONS)
 @pytest.mark.parametrize("system", SYSTEMS)
-def test_both_commands_find_wheels(uv, system, python):
+def test_both_commands_find_wheels(uv, system):
     """pip takes the newest version that fits, with or without a wheel. So choose first, and then demand wheels."""
     for requirements, options in ((FIRST_COMMAND, ()), (SECOND_COMMAND + PYSPARK_NEEDS, ("-c", LOCK))):
-        chosen = resolve(uv, requirements, system, python, *options)
-        assert resolve(uv, chosen, system, python, "--no-deps", "--only-binary", ":all:") == chosen
+        chosen = resolve(uv, requirements, system, *options)
+        assert resolve(uv, chosen, system, "--no-deps", "--only-binary", ":all:") == chosen
 
 
-def select(lines, system, python):
+def select(lines, system):
     _, platform, machine = SYSTEMS[system]
     markers = {"sys_platform": platform, "platform_machine": machine}
-    markers |= {"python_version": python, "python_full_version": f"{python}.9"}
+    markers |= {"python_version": PYTHON, "python_full_version": f"{PYTHON}.9"}
     return [need for need in lines if need.marker is None or need.marker.evaluate(markers)]
 
 
@@ -74,23 +72,19 @@ def test_every_system_gets_one_locked_version_of_all_but_three_packages():
     needs = [*map(Requirement, SECOND_COMMAND)]
     locked = [Requirement(line) for line in LOCK.read_text("utf-8").splitlines() if not line.startswith("#")]
     missing = set()
-    for system, python in product(SYSTEMS, PYTHONS):
-        selected, pins = select(needs, system, python), select(locked, system, python)
+    for system in SYSTEMS:
+        selected, pins = select(needs, system), select(locked, system)
         for need in selected:
             (pin,) = (specifier for pin in pins if pin.name == need.name for specifier in pin.specifier)
-            assert pin.version in need.specifier, (system, python, need)
-        missing |= {(name, system, python) for name in {n.name for n in needs} - {n.name for n in selected}}
-    assert missing == {
-        ("llvmlite", "macOS 13, Intel", "3.14"),
-        *(("numba", "macOS 13, Intel", python) for python in PYTHONS),
-        *(("uvloop", "Windows, x64", python) for python in PYTHONS),
-    }
+            assert pin.version in need.specifier, (system, need)
+        missing |= {(name, system) for name in {n.name for n in needs} - {n.name for n in selected}}
+    assert missing == {("llvmlite", "macOS 13, Intel"), ("numba", "macOS 13, Intel"), ("uvloop", "Windows, x64")}
 
 
 def test_every_system_but_linux_on_arm_is_tested_with_the_z3_that_users_get():
     """When uv regenerates the lock file, it may give every system the version of Linux on ARM."""
     locked = [Requirement(line) for line in LOCK.read_text("utf-8").splitlines() if line.startswith("z3-solver")]
-    pins = {system: str(pin.specifier) for system in SYSTEMS for pin in select(locked, system, "3.11")}
+    pins = {system: str(pin.specifier) for system in SYSTEMS for pin in select(locked, system)}
     assert pins == dict.fromkeys(SYSTEMS, "==5.5.0.0") | {"Debian 12, ARM": "==4.15.4.0"}
 
 

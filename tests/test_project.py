@@ -1,6 +1,5 @@
 """Tests of the repository as a whole: the package list, machine-specific paths, and the selection of slow tests."""
 
-import ast
 import re
 import subprocess
 import sys
@@ -77,29 +76,6 @@ def test_a_failed_assertion_in_shared_code_shows_its_values():
     group.collect(1)
     with pytest.raises(AssertionError, match="other text"):
         group.pass_frames(1, 2)
-
-
-def possessively_repeated_groups(pattern):
-    """Yield the first three characters of each group that a possessive quantifier follows."""
-    openings = []
-    for token in re.finditer(r"\\.|\[\^?\]?(?:\\.|[^\]\\])*\]|(\()|(\))((?:[*+?]|\{[\d,]+\})\+)?", pattern):
-        if token[1]:
-            openings.append(pattern[token.start() : token.start() + 3])
-        elif token[2] and openings:
-            opening = openings.pop()
-            if token[3]:
-                yield opening
-
-
-def test_a_possessively_repeated_group_is_atomic():
-    """Debian 12's Python 3.11.2 mismatches `(?:ab+c)*+` if an iteration fails halfway; `(?>ab+c)*+` is right."""
-    found = {
-        (path.name, opening)
-        for path in SOURCES if re.search(r"\)([*+?]|\{[\d,]+\})\+", text := path.read_text())
-        for node in ast.walk(ast.parse(text)) if isinstance(node, ast.Constant) and isinstance(node.value, str)
-        for opening in possessively_repeated_groups(node.value)
-    }  # fmt: skip
-    assert ("clock_parser.py", "(?>") in found and [each for each in found if each[1] != "(?>"] == []
 
 
 def test_a_slow_test_runs_when_it_is_named():

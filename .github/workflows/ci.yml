@@ -26,7 +26,10 @@ jobs:
           fetch-depth: 0 # the number of commits chooses the shard of long tests
       - uses: actions/setup-python@v7
         with:
-          python-version: "3.11"
+          python-version: "3.15"
+      - uses: actions/setup-node@v7
+        with:
+          node-version: "26"
       - uses: actions/setup-java@v6
         with:
           distribution: temurin
@@ -40,29 +43,6 @@ jobs:
           key: gallery-${{ github.sha }}
           restore-keys: gallery-
       - run: .ci/run
-
-  versions:
-    name: The README's tests on Python ${{ matrix.python }}
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    strategy:
-      fail-fast: false
-      matrix:
-        python: ["3.11", "3.12", "3.13", "3.14", "3.15"]
-    steps:
-      - uses: actions/checkout@v7
-        with:
-          fetch-depth: 0 # a test reads the manual of the last release
-        with:
-          path: My Projects/precede
-      - uses: actions/setup-python@v7
-        with:
-          python-version: ${{ matrix.python }}
-      - working-directory: My Projects/precede
-        run: |
-          test_command=$(grep -m 1 '\.venv/bin/pytest$' README.md)
-          sh -c "$test_command"
-          .venv/bin/pytest -m sweep tests/python_versions
 
   sweep:
     name: Sweep, shard ${{ matrix.shard }} of 6
@@ -79,7 +59,10 @@ jobs:
           fetch-depth: 0 # a test compares with the latest release
       - uses: actions/setup-python@v7
         with:
-          python-version: "3.11"
+          python-version: "3.15"
+      - uses: actions/setup-node@v7
+        with:
+          node-version: "26"
       - uses: actions/setup-java@v6
         with:
           distribution: temurin
@@ -107,7 +90,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v7
         with:
-          python-version: "3.12"
+          python-version: "3.15"
       - uses: actions/setup-java@v6
         with:
           distribution: temurin

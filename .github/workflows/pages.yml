@@ -19,10 +19,10 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v7
         with:
-          python-version: "3.11"
+          python-version: "3.15"
       - uses: actions/setup-node@v7
         with:
-          node-version: "22"
+          node-version: "26"
       - run: python -m pip install -c .ci/constraints.txt -e '.[docs]'
       - name: Build the playground, which the next step would leave out if a download failed
         run: python docs/playground/build.py --no-serve

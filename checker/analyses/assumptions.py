@@ -163,7 +163,7 @@ def read_table(path: Path) -> Table:
             raise EnvironmentProblem(f"{path}: not a {ASSUMPTIONS.name} of version {ASSUMPTIONS.version}")
         table.update(_parse_cell(entry) for entry in document["cells"])
         table.tool = str(document.get("tool", DEFAULT_TOOL_VERSION))
-    except (ValueError, TypeError, LookupError, RecursionError, UsageError, ConfigurationError):
+    except ValueError, TypeError, LookupError, RecursionError, UsageError, ConfigurationError:
         raise EnvironmentProblem(f"{path}: not a table of assumptions, or a damaged one") from None
     return table
 

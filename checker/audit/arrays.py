@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from itertools import islice
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 import pyarrow as pa
@@ -12,7 +12,6 @@ import pyarrow.compute as pc
 
 from .execution import Array
 
-Item = TypeVar("Item")
 Column = Any
 """An array of Arrow, with or without chunks."""
 
@@ -77,7 +76,7 @@ def join_texts(*parts: Column | str) -> Column:
     return pc.binary_join_element_wise(*parts, "")
 
 
-def take_batches(items: Iterable[Item], size: int) -> Iterator[list[Item]]:
+def take_batches[Item](items: Iterable[Item], size: int) -> Iterator[list[Item]]:
     """Yield the items in lists of `size`, so that any number of them needs little memory."""
     rest = iter(items)
     while batch := list(islice(rest, size)):

@@ -151,9 +151,9 @@ def _run_command(arguments: Sequence[str] | None) -> int:
         return _fail(_suggest_claims_command(error) or str(error), error.exit_code)
     except PrecedeError as error:
         return _fail(str(error), error.exit_code)
-    except (KeyboardInterrupt, click.Abort, Stop):
+    except KeyboardInterrupt, click.Abort, Stop:
         return _fail("interrupted", INTERRUPTED)
-    except (BrokenPipeError, SystemExit):  # click itself turns a broken pipe into a SystemExit
+    except BrokenPipeError, SystemExit:  # click itself turns a broken pipe into a SystemExit
         _silence_stdout()
         return BROKEN_PIPE
     except OSError as error:

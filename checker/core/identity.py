@@ -23,13 +23,11 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from gc import get_referents
 from types import CellType, FunctionType, NoneType
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 from weakref import WeakValueDictionary
 
 from precede.checker.support.job_caches import around_each_job
 from .shapes import _REFERENCE, CELL_SHAPE, FUNCTION_SHAPE, Shape, _items, _Opaque, _Reference, derive_shape
-
-Value = TypeVar("Value")
 
 MAX_CACHED = 1 << 10
 """The cache of canonical forms is emptied when it has this many entries."""
@@ -239,7 +237,7 @@ def is_identical(first: Any, second: Any) -> bool:
     return freeze(first) == freeze(second)
 
 
-def deduplicate(values: Iterable[Value], key: Callable[[Value], Hashable] = freeze) -> tuple[Value, ...]:
+def deduplicate[Value](values: Iterable[Value], key: Callable[[Value], Hashable] = freeze) -> tuple[Value, ...]:
     """Return the first of each group of identical values, in their order."""
     by_form: dict[Hashable, Value] = {}
     for value in values:
@@ -247,20 +245,20 @@ def deduplicate(values: Iterable[Value], key: Callable[[Value], Hashable] = free
     return tuple(by_form.values())
 
 
-def identified_by_equality(cls: type[Value]) -> type[Value]:
+def identified_by_equality[Value](cls: type[Value]) -> type[Value]:
     """Declare that `==` is the identity of a class of the checker, so that `freeze` does not look inside."""
     _shapes[cls] = _OPAQUE
     return cls
 
 
-def identified_as_frozenset(cls: type[Value]) -> type[Value]:
+def identified_as_frozenset[Value](cls: type[Value]) -> type[Value]:
     """Declare that a subclass of frozenset, with which the checker tests models, stands for a plain frozenset."""
     _shapes[cls] = _SET
     _sets_or_plain.add(cls)
     return cls
 
 
-def identified_as_set(cls: type[Value]) -> type[Value]:
+def identified_as_set[Value](cls: type[Value]) -> type[Value]:
     """Declare that a subclass of set, with which the checker tests models, stands for a plain set."""
     _shapes[cls] = shape_of(set)
     return cls

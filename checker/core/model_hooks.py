@@ -61,6 +61,6 @@ def _read_declaration(model: Model) -> frozenset[str] | None:
 def _has_parameters_of_hook(model: Model, name: str) -> bool:
     try:
         read_signature(getattr(model, name)).bind(*HOOKS[name])
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
     return True

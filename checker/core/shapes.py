@@ -282,7 +282,7 @@ def _reduce(value: Any) -> Sequence[Any]:
     """Split an object of an extension type, such as a Decimal or a date, as `copy` does."""
     try:
         reduced = value.__reduce_ex__(4)
-    except (TypeError, RuntimeError, PicklingError):
+    except TypeError, RuntimeError, PicklingError:
         return (_Opaque(value),)
     if isinstance(reduced, str):  # the name of a global
         return (_Reference(value),)

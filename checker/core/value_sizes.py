@@ -190,5 +190,5 @@ def _measure_composite(value: Any) -> int | Iterable[Any]:
         return NUMBER_BYTES
     try:
         return len(pickle.dumps(value))  # an object of an extension module shows its contents in no other way
-    except (pickle.PicklingError, TypeError, AttributeError):
+    except pickle.PicklingError, TypeError, AttributeError:
         return NUMBER_BYTES

@@ -19,7 +19,7 @@ RESULT_TYPES = {"precede.checker.api.results": "Checked", "precede.checker.core.
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any]:
     """Improve the report of a test that has failed over a result or a model."""
     report = (yield).get_result()
     if call.excinfo is None or not hasattr(report.longrepr, "addsection"):

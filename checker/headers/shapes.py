@@ -141,7 +141,7 @@ class Shape:
         """Count the entries of collections, the non-zero counters and the single fields, except in `removed` shapes."""
         try:
             return 0 if self in removed or value is None else self._count(value, removed)
-        except (AttributeError, LookupError, TypeError):  # no sample had this form
+        except AttributeError, LookupError, TypeError:  # no sample had this form
             return 1
 
     def _count(self, value: Any, removed: Container[Shape]) -> int:

@@ -121,5 +121,5 @@ def _compile(node: ast.expr) -> tuple[CodeType | None, list[str]]:
         tree = ast.parse(ast.unparse(replacer.visit(copy.deepcopy(node))), mode="eval")
         with warnings.catch_warnings(action="ignore"):  # the import has shown them
             return compile(tree, "", "eval"), replacer.names
-    except (ValueError, SyntaxError, RecursionError):
+    except ValueError, SyntaxError, RecursionError:
         return None, []

@@ -122,7 +122,8 @@ def _import_once(file: Path, depth: int, scope: Scope) -> ModuleType:
 
 
 def _run_file(file: Path, name: str, scope: Scope) -> None:
-    spec = spec_from_file_location(name, file, loader=ScopeLoader(name, str(file)))
+    # The stubs still demand `load_module`, which Python 3.15 has removed.
+    spec = spec_from_file_location(name, file, loader=ScopeLoader(name, str(file)))  # type: ignore[arg-type]
     assert spec is not None
     scope.bind(name, module := module_from_spec(spec))
     try:

@@ -88,7 +88,7 @@ class ResultCache:
             if not hmac.compare_digest(self._sign(text), signature):
                 return None
             return _Entry(*json.loads(text))
-        except (ValueError, TypeError, AttributeError, RecursionError):
+        except ValueError, TypeError, AttributeError, RecursionError:
             return None
 
     def _sign(self, text: str) -> str:

@@ -77,7 +77,7 @@ class ChildProcess:
         self._process, self._errors, self._timeout = process, process.stderr.fileno(), answer_limit
         self.close = weakref.finalize(self, _kill, process, self._input, self._output)
         for descriptor in (self._input, self._output, self._errors):
-            portable.set_nonblocking(descriptor)
+            os.set_blocking(descriptor, False)
         self.readable = [self._output, self._errors]  # as long as they are open
         self._unwritten = bytearray()
         # What the program has printed.

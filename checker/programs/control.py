@@ -57,7 +57,7 @@ def build_environment(setting: str) -> dict[str, str]:
 if __name__ == "__main__":
     try:
         sys.exit(subprocess.call(sys.argv[1:], env=build_environment("on")))
-    except (OSError, IndexError):
+    except OSError, IndexError:
         sys.exit("give the command that starts the program, such as: python3 node.py")
 
 

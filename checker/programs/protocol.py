@@ -140,7 +140,7 @@ def parse_reply(line: bytes) -> Reply:
     require_short(line)
     try:
         fields = json.loads(line.decode("utf-8-sig"))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         advice = "an answer must be on one line" if line.strip() == b"{" else LOGGING_ADVICE
         raise MalformedReply(f"printed '{excerpt(line)}', which is not JSON", advice) from None
     if not isinstance(fields, dict):
@@ -170,7 +170,7 @@ def parse_reply(line: bytes) -> Reply:
         )
     except TypeError as error:
         raise MalformedReply(f"answered {excerpt(line)}", str(error)) from None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise ProtocolViolation(f"answered {excerpt(line)}", "a value is NaN, infinite or nested too deeply") from None
 
 

@@ -88,7 +88,7 @@ def _read_source(path: Path, name: str) -> ClassSource | None:
         if not is_code or not path.is_file() or path.stat().st_size > MAX_SOURCE_BYTES:
             return None
         text = path.read_text("utf-8-sig") if is_javascript(str(path)) else decode_source(path.read_bytes())
-    except (OSError, SyntaxError, ValueError):
+    except OSError, SyntaxError, ValueError:
         return None
     launched = _LAUNCHED.search(text) if "os.execvp" in text else None
     text, runners = _RUNNER.subn("", launched[1] if launched else text)

@@ -251,5 +251,5 @@ def list_moves(trace: Trace) -> Iterator[tuple[TraceStep, Move]]:
                 choices = tuple(map(int, given.get("choices", ())))
                 name, value = str(given["name"]), str(given["value"])
                 yield step, Move("operation", me, name, sender=0, value=value, choices=choices, jump=jump)
-        except (LookupError, ValueError, TypeError, OverflowError, RecursionError):
+        except LookupError, ValueError, TypeError, OverflowError, RecursionError:
             raise UsageError(f"the trace lacks the input of step {number}: use the original trace") from None

@@ -166,7 +166,7 @@ def _assign_roles(name: str, function: Callable[..., Any]) -> tuple[str, ...]:
     """Return the roles of a function's required parameters: by their names if those are roles, else by their number."""
     try:
         parameters = read_signature(function).parameters.values()
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise SpecificationError(f"the property {name} must be a function of {SIGNATURES}") from None
     names = tuple(one.name for one in parameters if one.default is one.empty and "POSITIONAL_" in one.kind.name)
     if len(names) == 2 and "operations" in names:

@@ -143,7 +143,7 @@ def parse_reply(line: bytes) -> Reply:
         )
     except TypeError as error:
         raise MalformedReply(f"answered {excerpt(line)}", str(error)) from None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise MalformedReply(f"answered {excerpt(line)}", "a value is NaN, infinite or nested too deeply") from None
 
 
@@ -201,7 +201,7 @@ def _parse_object(line: bytes) -> dict[str, Any]:
     require_short(line)
     try:
         fields = json.loads(line)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         fields = None
     if not isinstance(fields, dict):
         raise MalformedReply(f"printed '{excerpt(line)}', which is no JSON object", LOGGING_ADVICE)

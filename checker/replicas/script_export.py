@@ -164,7 +164,7 @@ def _conclude(trace: Trace) -> list[str]:
             views = {
                 me: json.loads(answer)["view"] for me, answer in answers.items() if violation.process in (me, None)
             }
-        except (ValueError, LookupError, TypeError, RecursionError):
+        except ValueError, LookupError, TypeError, RecursionError:
             raise UsageError("the trace lacks the answers of the replicas: use the original trace") from None
         test = " and ".join(f"replica{me}.view == {view!r}" for me, view in views.items()) or "True"
         bug = f"these views violate {printable(violation.property)}"

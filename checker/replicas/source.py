@@ -114,7 +114,7 @@ def _locate_class(replica: type) -> str:
     """Return "path/to/file.py:Class", relative to the current folder if possible; without a file, only the name."""
     try:
         path = Path(inspect.getfile(replica))
-    except (TypeError, OSError):
+    except TypeError, OSError:
         return replica.__name__
     with suppress(ValueError):
         path = path.relative_to(Path.cwd())

@@ -167,9 +167,9 @@ class Readers:
     """The tasks that read the deliveries of one node, and whose sends therefore are replies.
 
     A context variable marks the task that asks for deliveries, and so also the tasks that it creates. That fails for
-    `await asyncio.wait_for(node.receive(), 1)` in Python 3.11, which reads in a helper task, whose variables the caller
-    never sees. So a task whose send has to wait puts a `_Helper` into its own context. Its next helper task inherits
-    that object, and enters itself there.
+    `await asyncio.create_task(node.receive())`, which reads in a helper task, whose variables the caller never sees. So
+    a task whose send has to wait puts a `_Helper` into its own context. Its next helper task inherits that object, and
+    enters itself there.
     """
 
     def __init__(self) -> None:

@@ -63,7 +63,7 @@ class EventLog:
         if _is_own_file(path) and not path.is_symlink() and os.access(path.parent, os.W_OK):
             try:
                 self._open_steps(locate_steps(path), stored or {}, fsync)
-            except (SetupError, StorageError):
+            except SetupError, StorageError:
                 self.close()
                 raise
 

@@ -22,7 +22,6 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Callable, Mapping
-from typing import Generic, TypeVar
 from zlib import crc32
 
 import msgpack
@@ -36,7 +35,6 @@ _NUMBERED_KINDS = (*EPOCH_KINDS, "delivery:", "outbox:", "undeliverable:")
 
 Changes = dict[str, bytes | None]
 """New records by key; None deletes one."""
-Item = TypeVar("Item")
 
 
 class Journal:
@@ -102,7 +100,7 @@ def list_records(stored: Mapping[str, bytes], kind: str) -> list[tuple[tuple[int
     return sorted((tuple(map(int, key.split(":")[1:])), stored[key]) for key in keys)
 
 
-class RecordList(Generic[Item]):
+class RecordList[Item]:
     """`items` by their index, oldest first, that survive a restart. The `journal` has each under `kind:index`.
 
     An item is a named tuple of scalars and of frozensets of numbers, which `build` makes from its fields.

@@ -49,7 +49,7 @@ class _File(NamedTuple):
 def _parse_text(text: str) -> _File:
     try:
         tree = ast.parse(text)
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return _File([], [])
     return _File(tree.body, list(_list_definitions(tree, "")))
 

@@ -39,7 +39,7 @@ def read_stamp(content: Content, processes: int) -> Stamp | None:
         vector, previous = unpack(content.stamp)
         if not len(vector) == len(previous) == processes + 1 or set(map(type, (*vector, *previous))) != {int}:
             return None
-    except (FrameError, TypeError, ValueError):
+    except FrameError, TypeError, ValueError:
         return None
     stamp = Stamp(list(vector), previous)
     stamp.vector[content.message.sender] = content.message.number

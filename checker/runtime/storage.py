@@ -292,7 +292,7 @@ class Storage:
         try:
             with closing(sqlite3.connect(f"{path.as_uri()}?immutable=1", uri=True)) as database:
                 records = read_records(database, "precede_records")
-        except (sqlite3.Error, UnicodeDecodeError):
+        except sqlite3.Error, UnicodeDecodeError:
             return False
         return extra.keys() <= records.keys() and _find_owner(records) == _find_owner(self.read())
 

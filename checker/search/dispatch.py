@@ -286,10 +286,10 @@ class _EngineRunner:
                 scenario=problem.scenario, assume_symmetry=problem.search.assume_symmetry, is_symmetric=is_symmetric,
                 only_buffers=problem.search.engine != "histories",
             )  # fmt: skip
-        except (UnconfirmedCallError, SymmetryRefused, MoreThanBuffers):
+        except UnconfirmedCallError, SymmetryRefused, MoreThanBuffers:
             self.seconds += time.monotonic() - started  # another search follows, and gets only the time that is left
             raise
-        except (ForwardingNeeded, ImpureModel, CallDoesNotReturn):  # these are ModelErrors too, but need no run
+        except ForwardingNeeded, ImpureModel, CallDoesNotReturn:  # these are ModelErrors too, but need no run
             raise
         except (ModelError, PropertyError) as failure:
             self.seconds += time.monotonic() - started
@@ -425,7 +425,7 @@ def _estimate_size(problem: Problem, engines: _EngineRunner) -> tuple[float, flo
             trial = engines.run_trial(sends, SHORT_SEARCH_STATES)
         except CallDoesNotReturn:
             raise
-        except (ModelError, PropertyError):  # the state engine reports it, unless it finds its counterexamples first
+        except ModelError, PropertyError:  # the state engine reports it, unless it finds its counterexamples first
             return 0, 0
         if trial.result.stop_reason is StopReason.STATE_LIMIT:
             return inf, inf

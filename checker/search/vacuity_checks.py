@@ -155,7 +155,7 @@ def check_send_progress(
         # No state is stuck with a refused send. A run may still go round a cycle on which the send stays refused.
         if search.complete and bit not in search.violations and (lasso := search.search_lasso(find_livelock)):
             counterexample = build_lasso_result(search, SEND_PROGRESS.name, *lasso).witness
-    except (Aborted, MemoryError):
+    except Aborted, MemoryError:
         search.complete = False
         watch.reason = watch.reason or OUT_OF_MEMORY
     watch.finished = True
@@ -196,7 +196,7 @@ def explain_unfinished_scenario(
         search.wanted_deliveries = sum(len(message.dests) for message in scenario.messages)
         try:
             search.run()
-        except (Aborted, MemoryError):
+        except Aborted, MemoryError:
             watch.reason = watch.reason or OUT_OF_MEMORY
         if search.is_finished:
             return None

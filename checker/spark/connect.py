@@ -64,7 +64,7 @@ def open_session(url: str) -> Iterator[SparkSession]:
     address = hide_parameters(url)
     try:
         from pyspark.sql.connect.session import SparkSession as RemoteSession
-    except (ImportError, PySparkImportError):
+    except ImportError, PySparkImportError:
         raise EnvironmentProblem(f"{address}: Spark Connect needs `pip install 'pyspark[connect]'`") from None
     with ExitStack() as stack:
         if MODE_VARIABLE not in os.environ:
@@ -72,7 +72,7 @@ def open_session(url: str) -> Iterator[SparkSession]:
             stack.callback(os.environ.pop, MODE_VARIABLE, None)
         try:
             session: Any = RemoteSession.builder.remote(url).create()
-        except (PySparkException, ValueError):
+        except PySparkException, ValueError:
             raise UsageError(f"{address}: write sc://HOST:PORT, or sc://HOST:PORT/;NAME=VALUE;...") from None
         stack.callback(_forget, session)
         _require_answer(session, address)

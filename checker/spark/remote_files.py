@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path, PurePosixPath
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Any, Literal, NamedTuple
 from urllib.parse import urlencode, urlsplit
 
 from precede.checker.support.errors import EnvironmentProblem, UsageError
@@ -76,7 +76,7 @@ class RemoteFile:
         return io.BufferedReader(_RangeReader(source, self), BUFFER_BYTES)
 
 
-LogPath: TypeAlias = Path | RemoteFile
+type LogPath = Path | RemoteFile
 
 
 class RemoteFolder(NamedTuple):

@@ -14,7 +14,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from importlib.util import cache_from_source, find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, cast
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 from weakref import WeakSet
 
 from precede.checker.imports.namespaces import look_up
@@ -35,7 +35,6 @@ PACKAGES = ["precede", "click", "cloudpickle", "msgpack", "rich"]
 MAPPED_PACKAGES = ["precede.checker", "precede.models", "precede.proofs", "precede.tla"]
 """An editable installation has these outside the folder of `precede`."""
 SHIPPED_SUFFIXES = (".py", ".json", ".toml", ".txt")
-Function = TypeVar("Function", bound=Callable[..., Any])
 
 
 class Archive(NamedTuple):
@@ -124,7 +123,7 @@ def has_remote_workers(spark: SparkSession) -> bool:
     return is_connect(spark) or not has_one_jvm(str(spark.sparkContext.master))
 
 
-def ship(spark: SparkSession, function: Function) -> Function:
+def ship[Function: Callable[..., Any]](spark: SparkSession, function: Function) -> Function:
     """Return a function that runs on any worker, with the driver's code. Raises EnvironmentProblem or Spark's error."""
     if not has_remote_workers(spark):
         return function

@@ -11,7 +11,7 @@ import uuid
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path, PurePosixPath
-from typing import Any, TypeAlias
+from typing import Any
 
 from precede.checker.support import files
 from precede.checker.support.errors import EnvironmentProblem, UsageError
@@ -20,7 +20,7 @@ from precede.checker.support.output_kinds import Kind
 from precede.checker.support.outputs import Output, require_outputs
 from .hdfs import HdfsPath
 
-StoragePath: TypeAlias = Path | HdfsPath
+type StoragePath = Path | HdfsPath
 
 URI = re.compile(r"(?P<scheme>[A-Za-z][A-Za-z0-9+.-]+):(?=/)(?://(?P<server>[^/]*))?(?P<path>.*)", re.DOTALL)
 SERVER = re.compile(r"([\w.-]+(:\d{1,5})?)?")

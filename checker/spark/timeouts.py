@@ -5,12 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from concurrent.futures import Future
 from threading import Thread
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-def call_with_timeout(function: Callable[[], T], seconds: float) -> T:
+def call_with_timeout[T](function: Callable[[], T], seconds: float) -> T:
     """Return the function's result, or raise its error. After `seconds`, abandon the call and raise TimeoutError."""
     outcome: Future[T] = Future()
 

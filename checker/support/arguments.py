@@ -17,12 +17,10 @@ from difflib import get_close_matches
 from functools import wraps
 from numbers import Integral, Real
 from os import PathLike
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from precede.models import Model
 from .errors import UsageError
-
-Function = TypeVar("Function", bound=Callable[..., Any])
 
 KNOWN_TYPES: dict[str, tuple[Any, str]] = {
     "str": (str, "a string"),
@@ -48,7 +46,7 @@ class ArgumentError(UsageError, TypeError):
     """An argument has the wrong type, is missing, or is unknown. As everywhere in Python, that is a TypeError too."""
 
 
-def explain_arguments(function: Function) -> Function:
+def explain_arguments[Function: Callable[..., Any]](function: Function) -> Function:
     """Decorate a public function, so that it raises `ArgumentError` where a wrong argument makes it fail.
 
     The arguments are examined only after a failure. So whatever works although the annotation lacks it, such as

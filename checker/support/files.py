@@ -61,12 +61,8 @@ def normalize_line_ends(text: bytes) -> bytes:
 @contextmanager
 def temporary_folder(prefix: str = "precede-", parent: Path | None = None) -> Iterator[str]:
     """Provide the path of a new folder, and delete it afterwards if possible: Windows deletes no open file."""
-    folder = tempfile.TemporaryDirectory(prefix=prefix, dir=parent, ignore_cleanup_errors=True)
-    try:
-        yield folder.name
-    finally:
-        with suppress(RecursionError):  # Python 3.11.7 tries again and again to delete a folder that is in use
-            folder.cleanup()
+    with tempfile.TemporaryDirectory(prefix=prefix, dir=parent, ignore_cleanup_errors=True) as folder:
+        yield folder
 
 
 def escape_csv_formula(text: str) -> str:

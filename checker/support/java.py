@@ -100,7 +100,7 @@ class Jar:
         try:
             with zipfile.ZipFile(self.path) as archive, archive.open(entry) as file:
                 return file.read(MAX_ENTRY_BYTES)
-        except (OSError, KeyError, RuntimeError, EOFError, zipfile.BadZipFile, zlib.error):
+        except OSError, KeyError, RuntimeError, EOFError, zipfile.BadZipFile, zlib.error:
             return b""
 
 

@@ -7,9 +7,7 @@ A cache of such objects would also keep their modules alive.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, ClassVar, TypeVar, cast
-
-Cached = TypeVar("Cached")
+from typing import Any, ClassVar, cast
 
 around_each_job: list[Callable[[], object]] = []
 """Called before and after each job, even while other jobs run."""
@@ -25,7 +23,7 @@ class Jobs:
     """Whether the last job has ended, so that nothing would clean up after further work on its result."""
 
 
-def per_job(cached: Cached) -> Cached:
+def per_job[Cached](cached: Cached) -> Cached:
     """Decorate a `functools` cache whose keys or results are the user's objects, so that no job sees older entries."""
     around_each_job.append(cast(Any, cached).cache_clear)
     return cached

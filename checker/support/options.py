@@ -17,14 +17,12 @@ from enum import StrEnum
 from math import inf
 from numbers import Integral, Real
 from os import PathLike
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from .errors import UsageError
 
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
-
-Options = TypeVar("Options", bound="DataclassInstance")
 
 
 class Integer(NamedTuple):
@@ -216,12 +214,14 @@ def as_settings(given: Mapping[str, Any] | Iterable[str] | str) -> tuple[str, ..
     return tuple(f"{name}={value}" for name, value in given.items()) if isinstance(given, Mapping) else several(given)
 
 
-def build_options(options_type: type[Options], arguments: Mapping[str, Any]) -> Options:
+def build_options[Options: "DataclassInstance"](options_type: type[Options], arguments: Mapping[str, Any]) -> Options:
     """Return the options that the `arguments` of a Python function give. A field without one keeps its default."""
     return options_type(**convert_arguments(options_type, arguments))
 
 
-def convert_arguments(options_type: type[Options], arguments: Mapping[str, Any]) -> dict[str, Any]:
+def convert_arguments[Options: "DataclassInstance"](
+    options_type: type[Options], arguments: Mapping[str, Any]
+) -> dict[str, Any]:
     """Return the values of those fields that the `arguments` of a Python function give."""
     values = {}
     for declared in fields(options_type):

@@ -254,13 +254,6 @@ def lock_file(descriptor: int) -> None:
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
 
-def set_nonblocking(pipe: int) -> None:
-    """Make a pipe non-blocking. Raises OSError on Windows before Python 3.12."""
-    if not hasattr(os, "set_blocking"):
-        raise OSError("talking to a program needs Python 3.12 or newer on this system")
-    os.set_blocking(pipe, False)
-
-
 def wait_for_pipes(reading: list[int], writing: list[int], seconds: float) -> None:
     """Wait until one of the pipes is ready, at most `seconds`. Windows cannot wait for pipes, and pauses briefly."""
     if not hasattr(select, "poll"):

@@ -21,7 +21,7 @@ from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from typing import IO, TypeVar
+from typing import IO
 
 from .pool_worker import BOOTSTRAP, Handler, read_message, serve, write_message
 from .portable import can_fork, die_with_parent, own_memory, worker_count
@@ -35,8 +35,6 @@ SHUTDOWN_SECONDS = 5.0
 """The time that a worker with a long task gets to clean up, for example to remove the files of TLC."""
 JOBS_PER_WORKER = 20
 """Fewer jobs of `run_jobs` do not repay a fork."""
-
-Answer = TypeVar("Answer")
 
 
 @dataclass(eq=False)
@@ -75,7 +73,7 @@ class _Worker:
         try:
             write_message(self.writer, request)
             return read_message(self.reader)
-        except (OSError, MemoryError):
+        except OSError, MemoryError:
             return b""
 
     def kill(self) -> None:
@@ -129,7 +127,7 @@ class ProcessPool:
                     self._fork_one(prepare, reset_signals)
                 self._start_threads()
             self.is_ready = True
-        except (OSError, RuntimeError):
+        except OSError, RuntimeError:
             self.has_failed = True
 
     def _fork_one(self, prepare: Callable[[], Handler], reset_signals: Callable[[], None]) -> None:
@@ -181,7 +179,7 @@ class ProcessPool:
                 pickle.dump([*map(str, sys.path)], child.stdin)
                 child.stdin.flush()
             self._start_threads(pickle.dumps((os.getpid(), prepare, setup)))
-        except (OSError, RuntimeError):
+        except OSError, RuntimeError:
             self.has_failed = True
 
     def _start_threads(self, setup: bytes | None = None) -> None:
@@ -300,7 +298,7 @@ class ProcessPool:
 
 
 @contextmanager
-def run_jobs(jobs: Sequence[Callable[[], Answer]]) -> Iterator[Iterator[Answer]]:
+def run_jobs[Answer](jobs: Sequence[Callable[[], Answer]]) -> Iterator[Iterator[Answer]]:
     """Provide the answers of independent jobs in their order, computed by forked workers if that is possible.
 
     A job that raises ends its worker, and is repeated in this process, where its exception reaches the caller.

@@ -114,7 +114,7 @@ def _find_asset(releases: str, name: str) -> _Asset:
         if urlsplit(found["browser_download_url"]).scheme not in ("https", urlsplit(api).scheme):
             raise EnvironmentProblem(f"{url} offers {name} at an address without HTTPS")
         return _Asset(name, found["browser_download_url"], digest[1])
-    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+    except ValueError, LookupError, TypeError, AttributeError, RecursionError:
         raise EnvironmentProblem(f"the answer of {url} is no list of releases") from None
 
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, Generic
+from typing import Any
 
 import z3
 from z3 import Const, Consts
@@ -78,7 +78,7 @@ class Interpretation:
 
 
 @dataclass(frozen=True)
-class Run(Generic[State]):
+class Run[State]:
     """A prefix of a run: its last state, its length, and formulas that are satisfiable if it is possible."""
 
     universe: Universe

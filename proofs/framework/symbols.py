@@ -30,7 +30,7 @@ def symbol(*sorts: z3.SortRef, name: str = "") -> Any:
     return field(metadata={"sorts": sorts, "name": name})
 
 
-def arbitrary(kind: type[State], suffix: str = "") -> State:
+def arbitrary[State](kind: type[State], suffix: str = "") -> State:
     """Return an arbitrary state, made of uninterpreted functions. Different suffixes give independent states."""
     values = {}
     for part in fields(kind):  # type: ignore[arg-type]

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Generic
+from typing import Any
 
 import z3
 
@@ -31,7 +31,7 @@ def formulas_of(named: NamedFormulas) -> tuple[z3.BoolRef, ...]:
 
 
 @dataclass(frozen=True)
-class Induction(Generic[State]):
+class Induction[State]:
     """A proof that an invariant of a transition system holds initially and is preserved by every action.
 
     `given` are the axioms. `initial`, `invariant` and `actions` are functions of a state. Each conjunct gives one

@@ -169,7 +169,7 @@ json.dump({name: model_digest(load_model(name).model) for name in sys.argv[1:]},
 
 @pytest.mark.external
 @pytest.mark.skipif(not shutil.which("micromamba"), reason="needs micromamba, which installs other Pythons")
-@pytest.mark.parametrize("version", ["3.12.3", "3.15"])
+@pytest.mark.parametrize("version", ["3.14"])
 def test_another_python_has_the_same_digests(version, tmp_path):
     create = ["micromamba", "create", "--yes", "--override-channels", "--channel", "conda-forge"]
     subprocess.run([*create, "--prefix", tmp_path / "other", f"python={version}"], check=True)

@@ -174,4 +174,4 @@ def test_a_model_that_goes_wrong_late_is_not_proved(capsys, model):
 @pytest.mark.slow
 def test_the_formulas_of_bss_are_compared_with_python_in_so_many_calls():
     theorem = precede.prove("bss")
-    assert (theorem.calls, theorem.values) == ((1735, 7037) if sys.version_info >= (3, 15) else (1750, 7059))
+    assert (theorem.calls, theorem.values) == (1735, 7037)

@@ -171,10 +171,6 @@ REFUSED = [
     ("", "print('-' * 40)", "a string is repeated"),
     ("", "type(Pair(i, t)).__name__", "the class of an object is looked up"),
 ]  # fmt: skip
-if sys.version_info < (3, 14):  # later versions do not evaluate this annotation
-    REFUSED.append(
-        (f"{SEEN}class C:\n def __class_getitem__(cls, x): SEEN.append(1)", "def g(x: C[int]): pass", "the type")
-    )
 
 
 @pytest.mark.parametrize(("definitions", "body", "message"), REFUSED, ids=range(len(REFUSED)))

@@ -6,7 +6,6 @@ exclude an exception.
 """
 
 import runpy
-import sys
 import textwrap
 from functools import lru_cache
 from pathlib import Path
@@ -119,8 +118,6 @@ REFUSED = {
     "if t > 255: V.__name__": "attribute __name__",
 }
 """Snippets that must be refused, each with a pattern of the error message."""
-if sys.version_info < (3, 14):  # later versions do not evaluate this annotation
-    REFUSED["def g(x: Undefined): pass"] = "cannot be evaluated"
 RAISING = [
     "return sorted(Record(k) for k in D)",
     "return sorted([i, None if t > 0 else j])",

@@ -26,10 +26,7 @@ from precede.checker.tlc.codegen.source.algorithm import translate_model
 from precede.models.introspection import FROZEN_DICT
 
 CASES = Path(__file__).parents[1] / "cases/python"
-FIRST_VERSIONS = {
-    "replaced": 13, "deferred": 14, "fields": 14, "generics": 14, "templates": 14, "frozen": 15, "lazily": 15,
-    "starred": 15, "unpacked": 15,
-}  # fmt: skip
+NAMES = ("replaced", "deferred", "fields", "generics", "templates", "frozen", "lazily", "starred", "unpacked")
 REPLICA = """
 class Set:
     operations = ["add"]
@@ -45,12 +42,8 @@ class Set:
 """
 
 
-def since(minor):
-    return pytest.mark.skipif(sys.version_info < (3, minor), reason="needs a newer Python")
-
-
 def case(name, *values):
-    return pytest.param(name, *values, marks=since(FIRST_VERSIONS[name]), id=name)
+    return pytest.param(name, *values, id=name)
 
 
 def edit(name, old, new):
@@ -67,7 +60,7 @@ def in_folder_of_cases(tmp_path, monkeypatch, own_imports):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [case(name) for name in FIRST_VERSIONS if name != "fields"])
+@pytest.mark.parametrize("name", [case(name) for name in NAMES if name != "fields"])
 def test_a_check_gives_the_verdict_and_the_explanation(name, monkeypatch):
     monkeypatch.setattr("precede.checker.core.model_calls.FULLY_CHECKED_CALLS", 2)  # then its code is analysed
     assert check(f"{name}.py:Right", sends=2).holds
@@ -102,7 +95,6 @@ def test_the_hint_for_a_new_function_leads_to_a_proof(name, old, new):
     assert prove(f"{name}.py:Right").exit_code == 0
 
 
-@since(14)
 @pytest.mark.parametrize("annotation", ["Unknown", "'Node' | None", "open('evaluated', 'x').close()"])
 def test_the_annotations_of_methods_and_properties_are_not_evaluated(annotation):
     edit("deferred", "MutableMapping[int, int]", annotation)
@@ -111,13 +103,11 @@ def test_the_annotations_of_methods_and_properties_are_not_evaluated(annotation)
     assert not Path("evaluated").exists()
 
 
-@since(14)
 def test_the_prover_ignores_the_annotations_of_a_local_function():
     edit("deferred", "before = dict(state)", "def stamp() -> Unknown: return dict(state)\n        before = stamp()")
     translate_direct(load_model("deferred.py:Right").model)
 
 
-@since(14)
 def test_a_colon_in_place_of_an_equals_sign_is_found_beside_an_undefined_annotation():
     edit("deferred", 'load = "broadcast"', 'load: "broadcast"; other: Unknown')
     with pytest.raises(SpecificationError, match="has a colon in place of ="):
@@ -133,14 +123,12 @@ def test_a_model_travels_to_another_process(name):
     assert b"{1: 0, 2: 0}" in subprocess.check_output([sys.executable, "-P", "-c", program], input=data)
 
 
-@since(14)
 @pytest.mark.slow
 def test_a_replica_may_have_undefined_annotations():
     Path("growing.py").write_text(REPLICA)
     assert check(replica=importlib.import_module("growing").Set, processes=2, sends=2).holds
 
 
-@since(15)
 @pytest.mark.parametrize(
     ("statement", "prefix"),
     [
@@ -160,19 +148,16 @@ def test_the_digest_of_a_node_covers_a_lazy_import_before_its_first_use(statemen
     assert lazy == eager
 
 
-@since(15)
 def test_a_node_with_a_lazy_import_knows_its_digest_of_release_0_13():
     assert "a613892ef574" in ModelCode(load_model("lazily.py:Right").model).list_former_digests()
 
 
-@since(15)
 def test_the_digest_of_a_result_covers_a_lazy_import():
     before = model_digest(load_model("lazily.py:Right").model)
     edit("rules", "all(", "any(")
     assert model_digest(load_model("lazily.py:Right").model) != before
 
 
-@since(15)
 @pytest.mark.parametrize("is_used", [False, True])
 def test_an_edit_behind_a_lazy_import_of_the_caller_is_followed(is_used):
     module = importlib.import_module("lazily")
@@ -187,7 +172,6 @@ def test_an_edit_behind_a_lazy_import_of_the_caller_is_followed(is_used):
     assert check("lazily.py:Right", sends=2).exit_code == 12
 
 
-@since(15)
 def test_a_setting_of_a_lazily_imported_name_is_not_dropped_in_silence():
     importlib.import_module("lazily").caught_up = lambda state, packet: True
     edit("lazily", "before", "stamp")
@@ -195,7 +179,7 @@ def test_a_setting_of_a_lazily_imported_name_is_not_dropped_in_silence():
         check("lazily.py:Right", sends=2)
 
 
-@pytest.mark.parametrize("kind", ["types.MappingProxyType", pytest.param("frozendict", marks=since(15))])
+@pytest.mark.parametrize("kind", ["types.MappingProxyType", "frozendict"])
 def test_a_global_inside_a_frozen_mapping_is_named(kind):
     edit("frozen", "frozendict(state)", "BOARD[0].update({message: dict(state)})")
     edit("frozen", "packet.control", "BOARD[0][packet.message]")
@@ -204,13 +188,11 @@ def test_a_global_inside_a_frozen_mapping_is_named(kind):
         check("frozen.py:Right", sends=2)
 
 
-@since(15)
 def test_the_runtime_carries_a_frozendict():
     codec, value = Codec(ModelCode(load_model("frozen.py:Right").model)), FROZEN_DICT({2: [1], 1: FROZEN_DICT()})
     assert repr(codec.decode(codec.pack(codec.flatten(value)))) == repr(value)
 
 
-@since(15)
 def test_the_checksum_of_a_recorded_header_ignores_the_order_of_a_frozendict():
     codec = Codec(ModelCode(load_model("frozen.py:Right").model))
     headers = {1: 2, 3: 4}, {3: 4, 1: 2}, {1: 4, 3: 2}

@@ -88,7 +88,7 @@ def test_released_data_is_read_and_reformatting_changes_nothing(run_reporter):
 
 @pytest.mark.external
 @pytest.mark.skipif(not shutil.which("micromamba"), reason="needs micromamba, which installs other Pythons")
-@pytest.mark.parametrize("version", ["3.12.3", "3.14"])
+@pytest.mark.parametrize("version", ["3.14"])
 def test_another_python_has_the_same_digests_and_reads_the_same_states(version, run_reporter, tmp_path):
     create = ["micromamba", "create", "--yes", "--override-channels", "--channel", "conda-forge"]
     subprocess.run([*create, "--prefix", tmp_path / "other", f"python={version}"], check=True)

@@ -9,7 +9,6 @@ import sys
 from contextlib import closing, nullcontext, suppress
 from pathlib import Path
 
-import msgpack
 import pytest
 
 import precede
@@ -317,22 +316,9 @@ class TestPort:
                 writer.close()
 
     @pytest.mark.external
-    def test_tls_connections_close_without_an_error_in_the_python_of_the_system(self, pem_files, tmp_path):
-        """That of Debian 12 is 3.11.2, which cannot abort a TLS transport that was closed twice."""
-        python = "/usr/bin/python3"
-        if not os.path.exists(python) or subprocess.run([python, "-c", "import tomllib"]).returncode:
-            pytest.skip("the system has no Python from 3.11 on")
-        (tmp_path / "msgpack").symlink_to(Path(msgpack.__file__).parent)
-        root = Path(__file__).parents[2]
-        shutil.copytree(
-            Path(precede.__file__).parent,
-            tmp_path / "precede",
-            ignore=shutil.ignore_patterns("checker", "models", "proofs"),
-        )
-        for name in ("checker", "models", "proofs"):
-            (tmp_path / "precede" / name).symlink_to(root / name)
+    def test_tls_connections_close_without_an_error(self, pem_files, tmp_path):
         ended = subprocess.run(
-            [python, "-B", "-c", TLS_PROGRAM, *pem_files], capture_output=True, text=True, cwd=tmp_path
+            [sys.executable, "-c", TLS_PROGRAM, *pem_files], capture_output=True, text=True, cwd=tmp_path
         )
         assert (ended.returncode, ended.stdout) == (0, "b'private'\n"), ended.stderr
 

@@ -41,7 +41,7 @@ def issue(tmp_path):
 @pytest.mark.external
 class TestTls:
     def test_under_uvloop_a_greeting_that_has_arrived_before_the_accept_is_answered(self, ports, issue):
-        uvloop, tls = pytest.importorskip("uvloop", reason="uvloop has no wheel for this Python"), load_tls(*issue())
+        uvloop, tls = pytest.importorskip("uvloop", reason="uvloop has no wheel for Windows"), load_tls(*issue())
 
         async def meet():
             with tls.client.wrap_socket(

@@ -84,8 +84,7 @@ def test_importing_the_runtime_loads_no_other_library():
     code = "import sys; before = set(sys.modules); import precede.runtime; print(*set(sys.modules) - before)"
     loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()
     packages = {name.partition(".")[0] for name in loaded} - sys.stdlib_module_names
-    if sys.version_info >= (3, 15):
-        packages.discard("_missing_stdlib_info")  # Python generates it, and does not list it
+    packages.discard("_missing_stdlib_info")  # Python generates it, and does not list it
     assert {name for name in packages if "cython" not in name} == {"precede", "msgpack"}
     parts = {name.split(".")[2] for name in loaded if name.startswith("precede.checker.")}
     assert parts == {"imports", "runtime", "support"}

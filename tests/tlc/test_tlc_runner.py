@@ -59,7 +59,7 @@ def exits_soon(pid: int) -> bool:
             os.kill(pid, 0)
             if Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] == "Z":
                 return True
-        except (ProcessLookupError, FileNotFoundError):
+        except ProcessLookupError, FileNotFoundError:
             return True
         time.sleep(0.05)
     return False

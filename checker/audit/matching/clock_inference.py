@@ -125,7 +125,7 @@ def split_events(new_rank: Array, delivering: Array, part: Array, sending: Array
     is_local = new_rank >= 0
     is_local[delivering] = is_local[sending] = False
     row = np.concatenate([delivering, sending, np.flatnonzero(is_local)])
-    kind = np.repeat(np.array([DELIVER, SEND, OTHER], np.int8), [len(delivering), len(sending), is_local.sum()])
+    kind = np.repeat(np.array([DELIVER, SEND, OTHER], np.int8), [len(delivering), len(sending), int(is_local.sum())])
     # A row has at most `MAX_ENTRIES` deliveries, which `part` numbers. Its send comes behind them.
     rank = new_rank[row] * (MAX_ENTRIES + 1) + np.append(part, np.full(len(row) - len(part), MAX_ENTRIES))
     order = np.argsort(rank)

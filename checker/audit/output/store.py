@@ -196,5 +196,5 @@ def _read_inputs(folder: StoragePath) -> dict[str, Any]:
     path = folder / INPUTS_FILE
     try:
         return dict(json.loads(storage.read_bytes(path, "description of an audit", 2**29)))
-    except (ValueError, TypeError, RecursionError):
+    except ValueError, TypeError, RecursionError:
         raise EnvironmentProblem(f"{path}: not the description of an audit") from None

@@ -104,7 +104,7 @@ def _scan_values(path: LogPath, text: str, first_line: int, skip_broken_lines: b
                 raise EnvironmentProblem(f"{path}:{first_line + error.lineno - 1}: {cause}") from None
             next_object = text.find("\n{", start) + 1
             value, end, depth = Skipped(cause), next_object or len(text), 0
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             why = "JSON that is nested too deeply or has too long a number"
             raise EnvironmentProblem(f"{path}:{line}: {why}") from None
         yield line, value
@@ -166,7 +166,7 @@ def _read_query_result(rows: list[Any]) -> list[Any]:
             for row in rows
         ]
         return _sort_oldest_first(streams, "timestamp")
-    except (KeyError, TypeError, ValueError, IndexError, OverflowError):
+    except KeyError, TypeError, ValueError, IndexError, OverflowError:
         return []
 
 

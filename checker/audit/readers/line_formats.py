@@ -93,7 +93,7 @@ def parse_json_line(line: str, words: Vocabulary) -> Record | Skipped | None:
         return unwrap_record(flatten_record(record), words)
     except json.JSONDecodeError as error:
         return Skipped(f"not JSON: {error.msg} (column {error.colno})")
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return Skipped("not JSON that can be read: too deeply nested, or too long a number")
 
 

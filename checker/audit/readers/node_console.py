@@ -52,7 +52,7 @@ def _parse_block(first: int, lines: list[str]) -> Iterator[tuple[int, Any]]:
     if "\n  instrumentationScope: " in text or NODE_MARKER.search(text):  # else the application printed it
         try:
             yield first, json.loads(_TOKEN.sub(_token_to_json, text))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             yield first, Skipped(ADVICE)
 
 

@@ -46,7 +46,7 @@ def _take_last_rows(frame: Any, count: int) -> Any:
 
     try:
         return frame.sparkSession.createDataFrame(frame.tail(count), frame.schema)
-    except (ValueError, OverflowError):  # `tail` makes Python objects, which cannot hold all of Spark's times
+    except ValueError, OverflowError:  # `tail` makes Python objects, which cannot hold all of Spark's times
         texts = frame.sparkSession.createDataFrame(frame.select(F.to_json(F.struct("*"))).tail(count), "text string")
         return texts.select(F.from_json("text", frame.schema).alias("row")).select("row.*")
 
@@ -60,7 +60,7 @@ def write_frame(frame: Any, path: Path) -> None:
     for name, values in (frame.reset_index() if any(frame.index.names) else frame).items():
         try:
             column = pa.array(values, from_pandas=True)
-        except (pa.ArrowException, OverflowError):
+        except pa.ArrowException, OverflowError:
             cells = zip(values, values.isna(), strict=True)
             column = pa.array([None if is_missing else to_string(value) for value, is_missing in cells], pa.string())
         columns[str(name)] = column.dictionary_decode() if pa.types.is_dictionary(column.type) else column

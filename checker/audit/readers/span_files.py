@@ -70,7 +70,7 @@ def parse_span_line(line: str) -> list[Span] | Skipped:
     """Return the spans of a line that is a whole JSON value, or why it has none."""
     try:
         return parse_or_skip(json.loads(line))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return Skipped("not a whole JSON value")
 
 

@@ -46,7 +46,7 @@ def parse_otlp_lines(text: str, overrides: Mapping[str, str]) -> tuple[pa.Table,
         if "\\" in text:  # an escape may spell half of a surrogate pair
             requests.validate(full=True)
         return _convert_requests(requests, overrides) if requests.num_rows == lines else None
-    except (pa.ArrowException, UnicodeError, _IrregularText):
+    except pa.ArrowException, UnicodeError, _IrregularText:
         return None
 
 

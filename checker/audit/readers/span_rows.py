@@ -132,7 +132,7 @@ def _decode(value: Any) -> Any:
     try:
         with warnings.catch_warnings(action="ignore"):  # about escapes that only ClickHouse has
             return ast.literal_eval(value)
-    except (SyntaxError, MemoryError):
+    except SyntaxError, MemoryError:
         raise ValueError(value) from None
 
 

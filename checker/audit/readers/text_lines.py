@@ -9,7 +9,6 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import TypeVar
 
 from ..tables import DELIVER, KIND_NAMES, OTHER, RECEIVE, SEND, shorten
 from .container_lines import CUT_SHORT
@@ -22,7 +21,6 @@ from .text_fields import BLANK, MESSAGE_FIELDS, Scan, build_label, list_sought, 
 from .text_templates import Statement, Templates, read_statement
 from .vocabulary import TEXT_VERBS, Vocabulary
 
-Item = TypeVar("Item")
 MAX_RECORD_LINES = 200
 _PARSED_VALUE = r"[\w:./-]*\w"
 _FIELD_LINE = re.compile(r"\s+(?:[\"']?[\w.@-]+[\"']?(?:: | ?=)|[}\]])")  # an indented field, or a closing bracket
@@ -144,7 +142,7 @@ def _scan_lines(lines: Iterable[Line], words: Vocabulary) -> Iterator[Scan]:
         yield from (scan for line in block for scan in _scan_batch(line, words))
 
 
-def _group(items: Iterable[Item], continues: Callable[[list[Item], Item], bool]) -> Iterator[list[Item]]:
+def _group[Item](items: Iterable[Item], continues: Callable[[list[Item], Item], bool]) -> Iterator[list[Item]]:
     """Yield the items in groups of at most `MAX_RECORD_LINES`."""
     group: list[Item] = []
     for item in items:

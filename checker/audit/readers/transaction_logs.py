@@ -92,7 +92,7 @@ def _count_added_files(table: str, log_folder: str) -> Counter[str] | None:
             if _OTHER_CHANGE.search(text):
                 return None
             added.update(_ADDED_PATH.findall(text))
-    except (OSError, EnvironmentProblem):
+    except OSError, EnvironmentProblem:
         return None
     return Counter(path.rpartition("/")[2] for path in added)
 

@@ -93,7 +93,7 @@ def _kernel_cost(name: str, schedule: Schedule, is_delivered: Array) -> dict[str
 
     try:
         outcome = simulate(name, schedule)
-    except (PrecedeError, MemoryError):
+    except PrecedeError, MemoryError:
         return None
     return _summarise_costs(outcome.units, outcome.bytes, int(outcome.buffered[is_delivered].sum()))
 

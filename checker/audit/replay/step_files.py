@@ -136,7 +136,7 @@ def _read_objects(path: Path) -> Generator[tuple[int, StepRecord]]:
             for line, text in enumerate(iter(lambda: file.readline(MAX_LINE_BYTES), b""), 1):
                 try:
                     record = json.loads(text)
-                except (ValueError, RecursionError):
+                except ValueError, RecursionError:
                     record = None
                 if not isinstance(record, dict):
                     raise DamagedSteps(f"{path}:{line} is not a JSON object")

@@ -100,7 +100,7 @@ def _parse_timestamp(text: str) -> Position | None:
     try:
         time = datetime.fromisoformat(text)
         microseconds = (time.replace(tzinfo=time.tzinfo or UTC) - _EPOCH) // timedelta(microseconds=1)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     rest = _BELOW_MICROSECONDS.search(text)
     return (0, microseconds, int(rest[1].ljust(3, "0")) if rest else 0)

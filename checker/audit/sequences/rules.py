@@ -30,7 +30,7 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass, field
 from enum import IntEnum
-from typing import TYPE_CHECKING, Literal, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
 import pyarrow as pa
 
@@ -44,7 +44,6 @@ if TYPE_CHECKING:
 
     from ..execution import Array
 
-Number = TypeVar("Number", int, "Array", "Column")
 REGRESSION, REPEAT, GAP, UNDECIDED = KINDS = ("regression", "repeat", "gap", "undecided")
 MAX_EXAMPLES = 100
 MAX_KEYS = 100_000
@@ -84,7 +83,9 @@ class Relation(IntEnum):
     LATE_SAME = 6
 
 
-def relate(is_late: Number, has_known_position: Number, is_known_message: Number) -> Number:
+def relate[Number: (int, "Array", "Column")](
+    is_late: Number, has_known_position: Number, is_known_message: Number
+) -> Number:
     """Return the value of the `Relation` of a record that is not the first, from three answers that are 0 or 1.
 
     They may be numbers, arrays, or columns of Spark.

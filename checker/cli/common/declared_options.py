@@ -58,7 +58,7 @@ def option_in(section: Section, *flags: str, **settings: Any) -> Callable[[Comma
     return click.option(*flags, cls=SectionOption, section=section, **settings)
 
 
-def apply_options(*options: Callable[[Command], Command]) -> Callable[[Command], Command]:
+def apply_options[Command: Callable[..., Any]](*options: Callable[[Command], Command]) -> Callable[[Command], Command]:
     """Combine several decorators into one, in the order in which `--help` lists them."""
 
     def decorate(command: Command) -> Command:

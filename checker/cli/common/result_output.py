@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import click
 
@@ -21,7 +21,6 @@ from precede.checker.support.errors import (
     PrecedeError,
     PropertyError,
 )
-from precede.checker.support.options import Options
 from precede.checker.support.progress import ProgressLine
 from .options import OPEN, console_for, require_command_outputs, write_json
 from .page_opening import listing_command, open_example, open_run, page_command
@@ -29,10 +28,8 @@ from .page_opening import listing_command, open_example, open_run, page_command
 if TYPE_CHECKING:
     from rich.console import Console
 
-Outcome = TypeVar("Outcome", bound=JobResult)
 
-
-def run_and_report(
+def run_and_report[Options](
     dispatcher: Callable[[Options, ProgressLine], JobResult], options: Options, trace_target: str | None = None,
     json_target: str | None = None, line: type[ProgressLine] = ProgressLine,
 ) -> int:  # fmt: skip
@@ -41,7 +38,7 @@ def run_and_report(
         return report(run_job(dispatcher, options, trace_target, json_target, line), trace_target, json_target)
 
 
-def run_job(
+def run_job[Options, Outcome: JobResult](
     dispatcher: Callable[[Options, ProgressLine], Outcome], options: Options, trace_target: str | None = None,
     json_target: str | None = None, line: type[ProgressLine] = ProgressLine,
 ) -> Outcome:  # fmt: skip

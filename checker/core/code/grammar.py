@@ -64,3 +64,9 @@ def find_unknown_syntax(node: ast.AST, around: ast.stmt | ast.expr) -> Iterator[
             yield around
         for child in children:
             yield from find_unknown_syntax(child, around)
+
+
+def build_pair(node: ast.DictComp) -> ast.Tuple:
+    """Return the key and the value of a dict comprehension in the known syntax, as one expression."""
+    assert node.value is not None  # `{**each for each in dicts}` has no value, and is unknown syntax
+    return ast.copy_location(ast.Tuple([node.key, node.value], ast.Load()), node)

@@ -151,7 +151,7 @@ def _dataclass_twin(cls: Any) -> type:
     options["slots"] = "__slots__" in vars(cls)
     try:
         return dataclasses.make_dataclass("Twin", fields, namespace=namespace, **options)
-    except (TypeError, ValueError):  # the fields were changed after the class was defined, so no method fits them
+    except TypeError, ValueError:  # the fields were changed after the class was defined, so no method fits them
         return object
 
 

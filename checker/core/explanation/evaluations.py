@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import ast
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from functools import lru_cache, partial
@@ -30,8 +30,6 @@ from .value_text import show_value
 MAX_EVALUATIONS = 50_000
 DECISIONS = ("test", "match", "except")
 """The roles of the sites that choose a branch: a condition, what `match` inspects, and an exception handler."""
-IS_PROFILE_CHEAP_TO_SET = sys.version_info < (3, 12)
-"""Later versions of Python instrument all code anew whenever the profile function changes."""
 
 
 class TooManyEvaluations(BaseException):
@@ -156,8 +154,6 @@ class Log:
         """The calls that have given arguments to code that runs later, by the result of `find_deferred_code`."""
         self.unrecorded: list[str] = []
         """The code of the model that has run without probes, each as "name (file:line)"."""
-        self.watcher: Callable[[FrameType, str, Any], None] | None = None
-        """The profile function that finds such code."""
 
     def add_unrecorded(self, name: str) -> None:
         """Note that code of the model runs without probes."""
@@ -166,16 +162,11 @@ class Log:
         self.lines.note_gap(f"{name} runs here, but is not recorded")
 
     def __enter__(self) -> None:
-        """Pause, and take the watcher away, since it slows every call down."""
-        if self.watcher and IS_PROFILE_CHEAP_TO_SET:
-            sys.setprofile(None)
         self._was_paused.append(self.is_paused)
         self.is_paused = True
 
     def __exit__(self, *_: object) -> None:
         self.is_paused = self._was_paused.pop()
-        if self.watcher and IS_PROFILE_CHEAP_TO_SET and not (self.is_paused or self.lines.is_cutting):
-            sys.setprofile(self.watcher)
 
     def pause(self) -> AbstractContextManager[None]:
         """Record nothing in this context. That is the log itself, since a generator costs too much per expression."""

@@ -28,7 +28,7 @@ def _quote_enclosing_loops(trace: Trace, frame: Frame) -> list[str]:
     source = dict(trace.listing.files if trace.listing else ()).get(frame.file, "")
     try:
         nodes = ast.walk(ast.parse(source))
-    except (SyntaxError, ValueError, RecursionError, MemoryError):  # a trace may hold any text
+    except SyntaxError, ValueError, RecursionError, MemoryError:  # a trace may hold any text
         return []
     loops = (node for node in nodes if isinstance(node, ast.While))
     starts = [loop.lineno for loop in loops if loop.lineno <= frame.line <= (loop.end_lineno or 0)]

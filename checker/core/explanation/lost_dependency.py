@@ -69,7 +69,7 @@ def find_lost_dependency(
         ):
             limit.set(MAX_SECONDS)
             finding = find_loss(real := FaultyRun(start, steps, receiver, early, violation.before))
-    except (PrecedeError, _TimeIsUp):
+    except PrecedeError, _TimeIsUp:
         return None
     return _describe(trace, finding, real) if finding and (with_headers or not finding.is_of_header) else None
 

@@ -146,7 +146,7 @@ def _compile(definition: Function, code: CodeType, file: str, source: str) -> Pr
     inserter = _ProbeInserter(Path(file).name, source)
     try:
         probed = _compile_definition(inserter.rewrite(definition), code)
-    except (AttributeError, RecursionError, SyntaxError, TypeError, ValueError):  # it will run without probes
+    except AttributeError, RecursionError, SyntaxError, TypeError, ValueError:  # it will run without probes
         return None
     return ProbedCode(probed, inserter.sites) if probed.co_freevars == code.co_freevars else None
 

@@ -29,12 +29,11 @@ def watch_calls(log: Log, is_of_model: Callable[[str], bool]) -> Iterator[None]:
         if _lacks_probes(code):
             log.add_unrecorded(f"{code.co_name} ({basename(name_source(code.co_filename))}:{code.co_firstlineno})")
 
-    previous, log.watcher = sys.getprofile(), watch
+    previous = sys.getprofile()
     sys.setprofile(watch)
     try:
         yield
     finally:
-        log.watcher = None
         sys.setprofile(previous if callable(previous) else None)
 
 

@@ -99,7 +99,7 @@ def hash_code(text: bytes) -> str:
     """Return sixteen hexadecimal digits that identify the code of one file, or its text if that cannot be analysed."""
     try:
         code = _describe_code(text).encode()
-    except (SyntaxError, ValueError, RecursionError, MemoryError):  # edited since it was loaded, or nested too deeply
+    except SyntaxError, ValueError, RecursionError, MemoryError:  # edited since it was loaded, or nested too deeply
         code = normalize_line_ends(text)
     return hashlib.sha256(code).hexdigest()[:16]
 

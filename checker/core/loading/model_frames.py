@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import sys
 import traceback
+from collections.abc import Callable
 from contextlib import AbstractContextManager
 from pathlib import Path
 from types import CodeType, FrameType
+from typing import Any
 
 from precede.checker.support.answer_limit import DEFAULT_ANSWER_LIMIT, CallStopped, get_answer_limit, limit_calls
 from ..code.reach import is_checker_module
-from .user_code import Function, calls_user_code
+from .user_code import calls_user_code
 
 UNCOUNTED_MODULES = ("importlib._bootstrap", "bdb", "pydevd", "_pydevd_bundle", "debugpy")
 """While one of these modules or packages runs, the time is that of an import or a debugger, and not the model's."""
@@ -19,7 +21,7 @@ LIBRARY_FOLDERS = {"site-packages", "dist-packages"}
 _model_callers: set[CodeType] = set()
 
 
-def calls_model(function: Function) -> Function:
+def calls_model[Function: Callable[..., Any]](function: Function) -> Function:
     """Mark a function that calls a model, and that handles `CallStopped`. Only such calls are limited."""
     _model_callers.add(function.__code__)
     return calls_user_code(function)

@@ -12,13 +12,11 @@ from collections.abc import Callable, Sequence
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from itertools import count
 from types import CodeType, FrameType, ModuleType
-from typing import Any, TypeVar
+from typing import Any
 
 from precede.checker.support.errors import Stop
 from .labels import ModuleLabels
 from .prints import redirect_stdout_to_stderr
-
-Function = TypeVar("Function", bound=Callable[..., Any])
 
 _user_code_callers: set[CodeType] = set()
 """The code objects of the functions that are decorated with `calls_user_code`."""
@@ -41,9 +39,9 @@ def execute_module(
         spec_name = module.__name__
         if package:  # a relative import warns unless the spec lies in the package, also for a copy of its __init__.py
             spec_name = f"{package}.{spec_name.rpartition('.')[2]}"
-        module.__loader__ = SourceFileLoader(spec_name, file or "")
-        module.__spec__ = ModuleSpec(spec_name, module.__loader__)
-        module.__dict__.update(labels.namespace())
+        loader = SourceFileLoader(spec_name, file or "")
+        module.__spec__ = ModuleSpec(spec_name, loader)
+        module.__dict__.update(labels.namespace(), __loader__=loader)
         sys.modules[module.__name__] = module
         try:
             exec(code, module.__dict__)
@@ -53,7 +51,7 @@ def execute_module(
     return module
 
 
-def calls_user_code(function: Function) -> Function:
+def calls_user_code[Function: Callable[..., Any]](function: Function) -> Function:
     """Mark a function as an entry point into user code, so that `find_user_call_frame` finds its frames."""
     _user_code_callers.add(function.__code__)
     return function

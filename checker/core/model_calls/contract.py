@@ -259,7 +259,7 @@ class ContractChecker:
             if facts <= self._valid_facts:
                 return facts
             wrong = [fact for fact in facts if not _is_fact(fact, processes)]
-        except (TypeError, IndexError, KeyError, ValueError):
+        except TypeError, IndexError, KeyError, ValueError:
             raise self._error(
                 f"facts are {_describe(result)}: give a frozenset of ((sender, number), destination)"
             ) from None

@@ -9,7 +9,7 @@ them: `run.apply(SendEvent(1, frozenset({2})))` calls the model, updates the sta
 from __future__ import annotations
 
 from functools import lru_cache
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from precede.checker.support.errors import ImpureModel, ModelError
 from precede.checker.support.job_caches import per_job
@@ -23,7 +23,6 @@ from .system import FAULT_KINDS, ImpossibleStep, System
 
 __all__ = ["HELD_BACK", "Copy", "ImpossibleStep", "Run", "StepTaken", "Transit"]
 
-Choice = TypeVar("Choice")
 _describe_step = per_job(lru_cache(1024, typed=True)(describe))  # random runs repeat the same few events
 
 HELD_BACK = "its delivery condition does not hold"
@@ -277,7 +276,9 @@ class Run(System):
         return matching[0]
 
 
-def _choose_step(steps: tuple[Choice, ...], alternative: int, description: str, reason_if_disabled: str) -> Choice:
+def _choose_step[Choice](
+    steps: tuple[Choice, ...], alternative: int, description: str, reason_if_disabled: str
+) -> Choice:
     if not steps:
         raise _impossible(description, reason_if_disabled)
     if not 0 <= alternative < len(steps):

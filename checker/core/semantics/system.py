@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from copy import copy
 from itertools import groupby
-from typing import Self, TypeVar
+from typing import Self
 
 from precede.checker.support.errors import ConfigurationError, ImpureModel, ModelTooLarge, PrecedeError
 from precede.models import Joint, Message, Packet, Signal, State, Step
@@ -26,14 +26,11 @@ from ..scenario import Scenario, required_arrivals
 from .event_text import format_message_or_signal
 from .local_steps import Copy, Effect, LocalState, Transit, after_receive, after_send
 
-Outcome = TypeVar("Outcome")
-Item = TypeVar("Item")
-
 MAX_COMBINATIONS = 1024
 """The most ways in which the alternatives of a send and of its receipts may combine in one rendezvous."""
 
 
-def combine_receipts(
+def combine_receipts[Outcome, Item](
     sends: Sequence[tuple[Outcome, Sequence[Item]]], receive: Callable[[Outcome, Item], Sequence[Outcome]]
 ) -> dict[int, Outcome]:
     """Enumerate the outcomes of a rendezvous, in which every packet of a send is received at once, by ascending number.

@@ -139,7 +139,7 @@ class _DebuggedCalls(ModelCalls):
         """Call the model once, with the real standard output, which the debugger needs too."""
         try:
             return self._pure.evaluate(method, arguments)
-        except (BdbQuit, ModelError):
+        except BdbQuit, ModelError:
             raise
         except BaseException as error:
             raise_if_stop(error)

@@ -131,7 +131,7 @@ def _is_data(value: Any) -> bool:
 def _format_safely(value: Any) -> str:
     try:
         return shorten(_format(value, MAX_DEPTH), MAX_TEXT_LENGTH)
-    except (Exception, CallStopped):  # the value may be half built
+    except Exception, CallStopped:  # the value may be half built
         return f"<{type(value).__name__}>"
 
 

@@ -210,6 +210,6 @@ def _parse_value(raw: Any, naming: Naming = list, depth: int = 0) -> Value:
             return frozenset(map(parse, raw["#set"]))
         if "#map" in raw:
             return function((parse(key), parse(item)) for key, item in raw["#map"])
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise EnvironmentProblem(f"{json.dumps(raw)[:100]} is not a valid ITF value") from None
     return tla_record(**dict(zip(naming(raw), map(parse, raw.values()), strict=True)))

@@ -84,7 +84,7 @@ class Handler(BaseHTTPRequestHandler):
             return
         try:
             body = json.loads(self.rfile.read(int(length)))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             self._send(HTTPStatus.BAD_REQUEST, "a request is JSON\n")
             return
         stepper = self.server.stepper

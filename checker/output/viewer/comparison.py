@@ -137,7 +137,7 @@ def _split_joint_trace(trace: Trace) -> tuple[Side, Side] | None:
     first, second = trace.sides
     try:
         a, b = _extract_side(trace, "a", f"{first} (A)"), _extract_side(trace, "b", f"{second} (B)")
-    except (KeyError, TypeError, IndexError):
+    except KeyError, TypeError, IndexError:
         return None
     if a.stop and b.stop:
         return None

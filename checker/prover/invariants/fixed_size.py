@@ -33,7 +33,7 @@ def prove_strongest(
     if size is None or _runs_with(problem, size + 1):  # else no theorem for any number is true
         try:
             general = attempt(problem)
-        except (ModelError, PropertyError):
+        except ModelError, PropertyError:
             if not (size := size or _find_size(problem)):
                 raise
         else:

@@ -40,7 +40,7 @@ from ..trusted.theories.theory import Conjunct, Theory
 from .base.candidates import CandidateGenerator, standard_templates
 from .base.interpretations import CopyWithPast, StateWithPast, Table, build_interpretation, count_by_sender
 from .base.sampling import Samples
-from .base.strategy import CausalPastStrategy, Encoding, Strategy
+from .base.strategy import CausalPastStrategy, Strategy
 from .base.templates import Template
 from .network.atoms import DELIVERED, HAS_ARRIVED, HAS_LEFT, Atom, Family, Occurs, deduplicate
 from .network.loop_observer import IteratingObserver
@@ -138,7 +138,7 @@ def _list_templates(component: Component, load: str) -> Iterator[Template]:
                 yield Template(term, template.text.replace("known", "sent or known"))
 
 
-class _SelfStrategy(Strategy[Encoding]):
+class _SelfStrategy[Encoding: (SymbolicAlgorithm, SymbolicProtocol)](Strategy[Encoding]):
     """What the strategies for a direct model and for one with buffers share."""
 
     interpret = staticmethod(interpret)

@@ -79,7 +79,7 @@ def run_long(
                 meter = WorkMeter(code.files, coverage)
                 run = _BudgetedRun(workloads[0], calls, remaining, meter, on_progress)
                 violated = run.execute(result, records_failure)
-        except (ModelError, PropertyError):
+        except ModelError, PropertyError:
             if result.violation is None:
                 raise
             break  # the error may be a consequence of the violation, which is the better report

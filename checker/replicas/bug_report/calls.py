@@ -144,7 +144,7 @@ def list_answers(trace: Trace, me: int | None = None, last_step: float = inf) ->
     exchanges = trace.program.exchanges if trace.program else ()
     try:
         return [{**json.loads(one.answer)} for one in exchanges if me in (None, one.process) and one.step <= last_step]
-    except (ValueError, TypeError, RecursionError):
+    except ValueError, TypeError, RecursionError:
         raise UsageError("the trace lacks the answers of the replicas: use the original trace") from None
 
 

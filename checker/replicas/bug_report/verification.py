@@ -164,7 +164,7 @@ def _fails_alike(plain: BugTest, trace: Trace, reference: _Run, folder: Path, ha
         plain = plain._replace(text=f"{start}\n{probe}{assertion}{end}")
     try:
         done = plain.run(folder, PYTHONHASHSEED=str(hash_seed))
-    except (TimeoutExpired, OSError):
+    except TimeoutExpired, OSError:
         return False
     if conclusion.views and read_probe(done.stdout) != [json.loads(view.recorded) for view in conclusion.views]:
         return False

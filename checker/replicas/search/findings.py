@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from operator import add, le, sub
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from precede.checker.core.external import NO_FAILURE
 from precede.checker.support.progress import counted, join_with_and
@@ -19,7 +19,6 @@ from ..problem import ReplicaProblem
 
 UNBOUNDED = 10**6
 """A number of steps that no run reaches."""
-Item = TypeVar("Item")
 
 
 class Faults(NamedTuple):
@@ -136,6 +135,6 @@ class Findings:
         return len(self.best[name].moves) if name in self.best else UNBOUNDED
 
 
-def replace_item(items: tuple[Item, ...], index: int, item: Item) -> tuple[Item, ...]:
+def replace_item[Item](items: tuple[Item, ...], index: int, item: Item) -> tuple[Item, ...]:
     """Return a tuple with one item replaced."""
     return (*items[:index], item, *items[index + 1 :])

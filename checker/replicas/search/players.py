@@ -236,7 +236,7 @@ class BatchPlayer:
         for number, plan in enumerate(plans):
             try:
                 run = _decode_run(plan, json.loads(_await_line(children[number % count], children)))
-            except (ProtocolViolation, ValueError, LookupError, TypeError):
+            except ProtocolViolation, ValueError, LookupError, TypeError:
                 # The process has ended, hangs, or has printed something else. Single inputs show which was the cause.
                 self.close()
                 if self.locates_crashes:

@@ -9,13 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from itertools import combinations, permutations
-from typing import TypeVar
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.result import Event, FaultEvent, JointEvent, ReceiveEvent, SendEvent
 from .intents import Intent, Script
 
-T = TypeVar("T")
 Renumbering = dict[int, int]
 """The new number of each process that remains."""
 Candidate = tuple[Bounds, Script]
@@ -223,7 +221,7 @@ def _remove_and_renumber(script: Script, index: int) -> Script:
     return (*script[:index], *later)
 
 
-def _chunks(items: Sequence[T]) -> Iterator[frozenset[T]]:
+def _chunks[T](items: Sequence[T]) -> Iterator[frozenset[T]]:
     """Yield groups of consecutive items, from the end: halves, then quarters, and so on down to single items."""
     size = (len(items) + 1) // 2
     while size:

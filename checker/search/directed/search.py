@@ -223,7 +223,7 @@ class GuidedSearch:
         walk = self._plan_walk(run, Monitor(properties), number, Random(f"{self.seed} {number}"))
         try:
             walk.execute()
-        except (ImpureModel, UnknownMessage):
+        except ImpureModel, UnknownMessage:
             raise
         except (ModelError, PropertyError) as error:
             schedule = tuple(walk.schedule)

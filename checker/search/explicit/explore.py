@@ -208,7 +208,7 @@ def _search_cycles(search: Search, bits: dict[str, int]) -> CycleFindings:
         for name, find in finders.items():
             if lasso := search.search_lasso(find):
                 findings.lassos[name] = lasso
-    except (Aborted, MemoryError):
+    except Aborted, MemoryError:
         search.complete = False
         search.watch.reason = (search.watch.reason or OUT_OF_MEMORY) + ", in the search for fair cycles"
     return findings
@@ -234,7 +234,7 @@ def _describe_endless_runs(search: Search) -> str | None:
         return unknown if search.returns else None
     try:
         return "the runs that never end" if search.search_lasso(find_endless_run) else None
-    except (Aborted, MemoryError):
+    except Aborted, MemoryError:
         return unknown
 
 

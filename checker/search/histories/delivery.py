@@ -71,7 +71,7 @@ def _check_by_transmissions(closure: TransmissionClosure) -> PropertyResult:
     try:
         # The search must know which nodes can coexist, also among those that exchange no packet.
         return _check_by_deadlock_search(closure.link_all_frontiers())
-    except (Aborted, MemoryError):
+    except Aborted, MemoryError:
         closure.watch.reason = closure.watch.reason or OUT_OF_MEMORY
         return PropertyResult(DELIVERY.name, Verdict.INCOMPLETE)
 

@@ -203,7 +203,7 @@ class HistoriesCheck:
                     run, attempt.searched[bit] = confirm_violation(attempt.closure, bit, item, watch, is_refuted)
                     if run is not None:
                         attempt.counterexamples[bit] = run
-        except (Aborted, MemoryError):  # what was found so far stays
+        except Aborted, MemoryError:  # what was found so far stays
             self.watch.reason = self.watch.reason or OUT_OF_MEMORY
 
     def _select_confirmation_watch(self) -> LimitMonitor:
@@ -232,7 +232,7 @@ class HistoriesCheck:
             return labels, ()
         try:
             labels, unconfirmed = confirmation.confirm_labels(closure, self.watch)
-        except (Aborted, MemoryError):
+        except Aborted, MemoryError:
             return labels, (LABELS_UNCHECKED_NOTE,)
         in_no_run = (UNCONFIRMED_LABELS_NOTE.format(", ".join(unconfirmed)),) if unconfirmed else ()
         return labels, (LABEL_COUNTS_NOTE, *in_no_run)

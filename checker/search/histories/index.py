@@ -11,8 +11,6 @@ to it. They differ only in `transmission_pairing`, where every transmission is a
 
 from __future__ import annotations
 
-from typing import TypeAlias
-
 import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Word
@@ -26,7 +24,7 @@ from .symmetry import Symmetry, count_represented, is_in_sample
 from .tables import CHECK_ONLY, SATURATED, Cells, Frontiers, Index, add_member
 from .transmission_tables import TransmissionTables
 
-AnyIndex: TypeAlias = Index | TransmissionTables
+type AnyIndex = Index | TransmissionTables
 """The index for models without or with control packets and faults. Both have `frontiers`, `cells` and `events`."""
 
 

@@ -11,6 +11,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Hashable
 from contextlib import suppress
 
+from precede.checker.core.code.grammar import build_pair
 from .frames import UNSET, Frame, require_unmangled
 from .library import Library, build_dict
 from .loops import ITEMS, READ
@@ -239,10 +240,7 @@ class Expressions(Library, ABC):
         return self.create(Collection(dict, self.heap.join_all(keys), traits, self.heap.join_all(values)))
 
     def _evaluate_comprehension(self, node: ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp) -> Sort:
-        if isinstance(node, ast.DictComp):
-            element = self._pairs.setdefault(node, ast.copy_location(ast.Tuple([node.key, node.value]), node))
-        else:
-            element = node.elt
+        element = self._pairs.setdefault(node, build_pair(node)) if isinstance(node, ast.DictComp) else node.elt
         first, *others = node.generators
         streams = [self.iterate(self.evaluate(first.iter))]  # `_evaluate_clauses` appends those of the other clauses
         outer = self.frame.variables

@@ -18,7 +18,7 @@ The labels SND and RCV are steps of KS, and S and R of Jang.
 
 from __future__ import annotations
 
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
 
@@ -33,7 +33,7 @@ NEGATIVE_INDICES = False
 NO_KEY = -1
 """Sorts before every key."""
 
-Entries: TypeAlias = tuple[Int64s, Words]
+type Entries = tuple[Int64s, Words]
 """A list, or a part of one: the keys, and for each its bit set D."""
 
 

@@ -7,11 +7,11 @@ in place. The loop calls `send(state, ...)`, and the compiler selects the functi
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, TypeAlias
+from typing import Any
 
 from precede.checker.support.native.kernels import KernelDispatch, kernel
 
-AlgorithmState: TypeAlias = tuple[Any, ...]
+type AlgorithmState = tuple[Any, ...]
 """The state of any algorithm. Its class selects the functions."""
 
 OPERATIONS = {

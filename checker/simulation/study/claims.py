@@ -110,7 +110,7 @@ def _evaluate(claim: Claim, rows: ResultRows) -> Evaluation:
         return claim.evaluate(rows)
     except (NothingMeasured, MissingPoint) as reason:
         return Evaluation(UNKNOWN, str(reason))
-    except (IndexError, ValueError, ZeroDivisionError, KeyError):
+    except IndexError, ValueError, ZeroDivisionError, KeyError:
         return Evaluation(UNKNOWN, "not all points are there")
 
 

@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
-Node: TypeAlias = Any
+type Node = Any
 """A node of SQLGlot's syntax tree. `node.key` is its kind, such as "add". Its children have names: "this" is the main
 one or the first operand, "expression" the second operand, and "expressions" a list of operands."""
 

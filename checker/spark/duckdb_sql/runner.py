@@ -50,7 +50,7 @@ def query_with_duckdb(folder: Path, sql: str, limit: int | None, memory: int) ->
             if "interrupt" in str(error).lower():
                 raise KeyboardInterrupt from None
             return None
-        except (duckdb.Error, pa.ArrowException, OSError):  # Spark will either compute it or report the error
+        except duckdb.Error, pa.ArrowException, OSError:  # Spark will either compute it or report the error
             return None
     return result.rename_columns([column.name for column in query.columns])
 

@@ -217,7 +217,7 @@ def read_level_records(path: StoragePath) -> list[LevelRecord]:
                 seconds=float(values["seconds"]),
                 written=None if values.get("written") is None else int(values["written"]),
             )
-        except (KeyError, TypeError, ValueError, AttributeError):
+        except KeyError, TypeError, ValueError, AttributeError:
             raise EnvironmentProblem(f"{file}: damaged; explore into a new folder") from None
         if record.level != len(records) or record.states < 0 or not all(0 <= bit < 32 for bit in violations):
             raise EnvironmentProblem(f"{file}: damaged; explore into a new folder")
@@ -238,7 +238,7 @@ def _read_json(path: StoragePath, format: Format) -> dict[str, Any]:
     """Read a JSON file of the given format. Raises EnvironmentProblem for another format or version."""
     try:
         value = json.loads(read_bytes(path, "exploration", MAX_JSON_BYTES))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         value = None
     if not isinstance(value, dict) or value.get("format") != format.name:
         raise EnvironmentProblem(f"{path}: not a file that `precede explore` wrote")

@@ -144,7 +144,7 @@ def read_state_batches(files: Iterable[StoragePath]) -> Iterator[pa.RecordBatch]
                 with pq.ParquetFile(arrow_source(file), page_checksum_verification=True) as opened:
                     for batch in opened.iter_batches(BATCH_ROWS, columns=STATE_READ_SCHEMA.names, use_threads=False):
                         yield batch.cast(STATE_READ_SCHEMA)
-            except (FileNotFoundError, PermissionError):
+            except FileNotFoundError, PermissionError:
                 folder = file.parent.parent.parent
                 raise EnvironmentProblem(f"a worker cannot read {folder}: {SHARED_FOLDER_HINT}") from None
 

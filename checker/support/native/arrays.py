@@ -12,27 +12,27 @@ annotations, both in a kernel and where it is called. An array's type gives its 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, ParamSpec, Protocol, TypeAlias, TypeVar
+from typing import Any, ParamSpec, Protocol, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
 
-Word: TypeAlias = np.uint64
+type Word = np.uint64
 """An unsigned 64-bit integer. Python gets such a result as an `int`, and must convert it to pass it on."""
 
-Integer: TypeAlias = int | np.integer[Any]
+type Integer = int | np.integer[Any]
 """An integer that may be signed or unsigned, such as the value that is added to a hash."""
 
-Bools: TypeAlias = NDArray[np.bool_]
-Bytes: TypeAlias = NDArray[np.uint8]
-Int8s: TypeAlias = NDArray[np.int8]
-Int16s: TypeAlias = NDArray[np.int16]
-Int32s: TypeAlias = NDArray[np.int32]
-Int64s: TypeAlias = NDArray[np.int64]
-Words: TypeAlias = NDArray[np.uint64]
-Floats: TypeAlias = NDArray[np.float64]
+type Bools = NDArray[np.bool_]
+type Bytes = NDArray[np.uint8]
+type Int8s = NDArray[np.int8]
+type Int16s = NDArray[np.int16]
+type Int32s = NDArray[np.int32]
+type Int64s = NDArray[np.int64]
+type Words = NDArray[np.uint64]
+type Floats = NDArray[np.float64]
 
-Integers: TypeAlias = NDArray[np.integer[Any]]
+type Integers = NDArray[np.integer[Any]]
 """An array whose width differs between calls. The kernel is compiled once for each width."""
 
 Parameters = ParamSpec("Parameters")

@@ -133,7 +133,7 @@ def _read_source(file: str) -> str:
     """Return the text of a source file; an empty string if it cannot be read."""
     try:
         return _read_source_cached(file, os.stat(file).st_mtime_ns)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""
 
 

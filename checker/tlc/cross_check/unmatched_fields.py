@@ -68,7 +68,7 @@ class DroppedFields:
             try:
                 if self.mapping.variables(changed) == self.mapping.variables(state):
                     yield name
-            except (AttributeError, TypeError, ValueError, LookupError):  # the mapping reads the field
+            except AttributeError, TypeError, ValueError, LookupError:  # the mapping reads the field
                 continue
 
 

@@ -7,12 +7,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator
-from typing import Generic, TypeVar
-
-Vertex = TypeVar("Vertex", bound=Hashable)
 
 
-class FlowGraph(Generic[Vertex]):
+class FlowGraph[Vertex: Hashable]:
     """The vertices that the starts lead to. `reaching` are those that lead to a target, or are one."""
 
     def __init__(
@@ -36,7 +33,9 @@ class FlowGraph(Generic[Vertex]):
         return self._targets.intersection(iter_reachable(starts, self._successors.__getitem__))
 
 
-def iter_reachable(starts: Iterable[Vertex], expand: Callable[[Vertex], list[Vertex]]) -> Iterator[Vertex]:
+def iter_reachable[Vertex: Hashable](
+    starts: Iterable[Vertex], expand: Callable[[Vertex], list[Vertex]]
+) -> Iterator[Vertex]:
     """Yield each vertex that the starts lead to, once, depth first and from the left."""
     seen, pending = set(), list(starts)[::-1]
     while pending:

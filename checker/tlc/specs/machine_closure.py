@@ -44,7 +44,7 @@ def has_fair_behaviour(reader: PropertyReader, config: ConfigFile) -> bool:
         if not formula.fair_actions:
             return True
         return not config.constraints and all(map(formula.implies_next, formula.fair_actions))
-    except (_Unknown, RecursionError, KeyError):
+    except _Unknown, RecursionError, KeyError:
         return False
 
 

@@ -99,7 +99,7 @@ def _run_mapping(tools: Tools, workspace: Workspace, file: str, text: str) -> st
         (scratch.folder / file).write_text(text.expandtabs(), encoding="utf-8")
         classes = _compile_mapping(tools, scratch)
         return tools.run_tool(scratch, "PrecedeMapping", [file], classes).stdout
-    except (EnvironmentProblem, OSError):  # the labels still lead to the algorithm
+    except EnvironmentProblem, OSError:  # the labels still lead to the algorithm
         return ""
 
 

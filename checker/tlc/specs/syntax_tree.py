@@ -204,7 +204,7 @@ def parse_module(tools: Tools, workspace: Workspace, module: str) -> SyntaxTree 
     parser = ElementTree.XMLParser(target=ElementTree.TreeBuilder(element_factory=Node))
     try:
         return SyntaxTree(cast(Node, ElementTree.fromstring(text, parser)))
-    except (ElementTree.ParseError, KeyError):
+    except ElementTree.ParseError, KeyError:
         return None
 
 

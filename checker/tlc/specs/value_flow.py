@@ -10,7 +10,6 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 from functools import cached_property
-from typing import TypeAlias
 
 from .checked_formulas import STANDARD_MODULES, CheckedFormulas
 from .flow_graph import FlowGraph
@@ -46,9 +45,9 @@ SIGNS = {("Naturals", "+"): 1, ("Naturals", "-"): -1}
 MAX_SELECTIONS = 4
 """A bound on the count in `_list_sources`, without which a recursive operator would raise it for ever."""
 
-Selected: TypeAlias = tuple[Node, int]
+type Selected = tuple[Node, int]
 """The value of an expression or a symbol, after a number of selections."""
-Entered: TypeAlias = tuple[Node, bool]
+type Entered = tuple[Node, bool]
 """An expression or a symbol, and whether it was reached through a call whose operands are followed at that call."""
 
 

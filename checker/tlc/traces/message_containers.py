@@ -121,7 +121,7 @@ def find_containers(trace: TlaTrace) -> list[Container]:
         for path in _list_paths((variable,), value):
             try:
                 found.append(_read_container(trace.states, path))
-            except (LookupError, _NoContainer):  # a key is missing, or the value has another shape
+            except LookupError, _NoContainer:  # a key is missing, or the value has another shape
                 continue
     return [container for container in found if container.differences]
 

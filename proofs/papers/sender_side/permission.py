@@ -16,7 +16,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
-from typing import TypeVar
 
 import z3
 from z3 import And, BoolVal, Exists, ForAll, Function, Implies, Not, Or
@@ -54,7 +53,6 @@ class SenderState:
         return And(honest(receiver(message)), Not(self.delivered(message)))
 
 
-State = TypeVar("State", bound=SenderState)
 S = arbitrary(SenderState)
 
 
@@ -135,7 +133,7 @@ def invariant(s: SenderState) -> NamedFormulas:
 INDUCTION = SmallInduction("permission", S, UNICAST_AXIOMS, initial, invariant, actions)
 
 
-def obeys_both_rules(algorithm: SmallInduction[State], steps: Steps) -> Iterable[Condition]:
+def obeys_both_rules[State: SenderState](algorithm: SmallInduction[State], steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that an algorithm transmits only with permission and delivers in FIFO order.
 
     Its actions must change `pasts` and `transmitted` only through this module's `send`, `transmit` and `deliver`. Each

@@ -40,7 +40,7 @@ def shortest_violations(cls, sends, channel="unordered", writers=2, reload=0, du
                 try:
                     if take(after, node, cls, *action) is False:
                         continue
-                except (IndexError, KeyError):
+                except IndexError, KeyError:
                     found.setdefault("NoFailure", depth + 1)
                     continue
                 is_on_steps = invariant and invariant.__code__.co_argcount == 2

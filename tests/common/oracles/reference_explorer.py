@@ -506,7 +506,7 @@ class ReferenceExplorer:
         """Return whether a process would make a packet wait. If a queue holds it back, the model may raise instead."""
         try:
             return not self.receive(receiver, transit)
-        except (NeverCalled, UnknownMessage):
+        except NeverCalled, UnknownMessage:
             return False
 
     def _minimality_violations(self, item: Local | Transit) -> list[str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -20,8 +21,8 @@ PYTHON = f"{sys.version_info.major}.{sys.version_info.minor}"
 QEMU = shutil.which("qemu-aarch64-static") or shutil.which("qemu-aarch64")
 DEBIAN_12_GLIBC = 36
 """The minor version."""
-WINDOWS_PYTHON = "3.12"
-"""The oldest that can talk to a program there."""
+WINDOWS_PYTHON = "3.14"
+"""conda-forge has no newer one for Windows. The sources run on it for the sake of the playground."""
 WINDOWS_CHECKOUT = r"C:\My Work\precede"
 
 
@@ -104,6 +105,8 @@ class Wine:
         (self.checkout / ".git/info").mkdir(exist_ok=True)
         (self.checkout / ".git/info/attributes").write_text("* eol=crlf\n")  # overrules .gitattributes
         subprocess.run(["git", "reset", "--quiet", "--hard"], cwd=self.checkout, check=True)
+        for file in (self.checkout / "pyproject.toml", self.checkout / ".ci/build_backend.py"):
+            file.write_bytes(re.sub(rb"\b3(\.|, )15\b", rb"3\g<1>14", file.read_bytes()))  # admit WINDOWS_PYTHON
         offline = ("--no-index", "--no-deps", "--no-build-isolation")
         ended = self.run("python", "-m", "pip", "install", *offline, "-e", WINDOWS_CHECKOUT)
         assert ended.returncode == 0, ended.stdout

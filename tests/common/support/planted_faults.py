@@ -146,7 +146,7 @@ def try_fault(fault: Fault) -> Caught | None:
                 return None
         try:
             strategy, samples = sample_short_runs(getattr(thresholds, fault.model))
-        except (Unsupported, AssertionError, KeyError):
+        except Unsupported, AssertionError, KeyError:
             return None
         is_caught_lowered = _raises_difference(strategy.compare_lowered)
     return Caught(_raises_difference(partial(strategy.compare_branches, samples)), is_caught_lowered)

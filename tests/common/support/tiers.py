@@ -45,7 +45,6 @@ ALLOWED_SKIPS = (
     "no network namespaces can be made here",
     "this TLC has no POSTCONDITION",
     "has no wheel for this Python",
-    "needs a newer Python",
     "the memory of this Python cannot be read",
 )
 """The reasons for which CI may skip a test. None is the absence of TLC, Z3, cvc5, SPIN, Node, Redis or the browser."""
@@ -106,7 +105,7 @@ def parse_ci_shard(text: str) -> int:
         if _ask_git("rev-parse", "--is-shallow-repository") == "true":
             return find_shard(commit, CI_SHARDS)
         return int(_ask_git("rev-list", "--count", commit)) % CI_SHARDS + 1
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         raise ArgumentTypeError(f"write a shard from 0 to {CI_SHARDS}, or a commit such as HEAD") from None
 
 

@@ -73,7 +73,7 @@ class Comparison:
     def compare_value(self, kind, expression, text, line):
         try:
             expected = list_scalars(eval(expression, {}, line.after))
-        except (TypeError, KeyError, SyntaxError):  # such as an array, or an index that is a message
+        except TypeError, KeyError, SyntaxError:  # such as an array, or an index that is a message
             return
         if " ... " not in text:
             assert re.findall(SCALAR, text) == expected, (line.line, expression, text)

@@ -135,7 +135,7 @@ def trace_step(model, trace, number):
 def has_value(execution, expression, text):
     try:
         value = execution.evaluate(expression)
-    except (NameError, IndexError):
+    except NameError, IndexError:
         return False
     return list_scalars(value) == re.findall(SCALAR, {"true": "True", "false": "False"}.get(text, text))
 

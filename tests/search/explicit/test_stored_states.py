@@ -229,7 +229,7 @@ def test_random_models_have_the_counts_of_the_reference(built: list[bytes], tmp_
     for seed in choose_seeds(12):
         try:
             expected = ReferenceExplorer(module.Protocol(seed), bounds).explore(max_states=1000)
-        except (TooManyStates, UnknownMessage):
+        except TooManyStates, UnknownMessage:
             continue
         for workers in 1, 2:
             model = module.InLists(module.Protocol(seed))

@@ -52,7 +52,7 @@ class KeyLayouts:
             return tree
         try:
             return self._layouts.by_class[self.codec.table[tree[0]].kind].copy(tree)
-        except (KeyError, AttributeError, ValueError):  # it has no layout, or none in this process
+        except KeyError, AttributeError, ValueError:  # it has no layout, or none in this process
             return self.codec.build_mutable(tree, [])
 
 

@@ -69,7 +69,7 @@ class Layouts:
         try:
             layout = self.by_class[type(value)]
             form = layout.form(value, mutables, in_leaves)
-        except (KeyError, ValueError, RecursionError):
+        except KeyError, ValueError, RecursionError:
             in_leaves.append(value)
         if in_leaves:
             return self.match(value, may_extend=False) if may_extend and self._extend(value) else None
@@ -86,7 +86,7 @@ class Layouts:
         try:
             while extend_tree(self._tree, value):  # a node may forget the parts of an earlier item
                 self._outdated.add(kind)
-        except (NoTree, RecursionError):
+        except NoTree, RecursionError:
             self._outdated.add(kind)
             return False
         if kind not in self._outdated or kind not in self._tree:

@@ -17,6 +17,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from ...code.grammar import build_pair
 from ...code.source import Definition
 from .effects import (
     COLLECTION_BUILDERS,
@@ -221,7 +222,7 @@ def _free_reads(nodes: Iterable[ast.AST], bound: frozenset[str] = frozenset()) -
                 free |= _free_reads([clause.iter], inner)
                 inner |= _target_names(clause.target)
                 free |= _free_reads(clause.ifs, inner)
-            free |= _free_reads([node.key, node.value] if isinstance(node, ast.DictComp) else [node.elt], inner)
+            free |= _free_reads(build_pair(node).elts if isinstance(node, ast.DictComp) else [node.elt], inner)
         else:
             for _, value in ast.iter_fields(node):
                 parts = value if isinstance(value, list) else [value]

@@ -24,6 +24,7 @@ from types import CodeType, FunctionType
 from typing import Any, NamedTuple
 
 from precede.models.attribute_uses import nested_code
+from ...code.grammar import build_pair
 from ...code.source import compile_quietly
 from . import order_probes as probes
 from .effects import (
@@ -65,7 +66,7 @@ def compile_with_probes(reachable: ReachableObjects, effects: Effects) -> list[t
             tree = ast.fix_missing_locations(_ApplyEdits(edits).visit(source.module))
             try:
                 compiled[id(source.module)] = [*nested_code(compile_quietly(tree, old.co_filename))]
-            except (SyntaxError, TypeError, ValueError):
+            except SyntaxError, TypeError, ValueError:
                 raise NotAnalysable(f"syntax in {old.co_filename} that cannot be instrumented") from None
         # Find the function's new code among all the code of its module.
         place = old.co_qualname, old.co_firstlineno, old.co_freevars
@@ -444,7 +445,7 @@ def _has_distinct_keys(node: ast.DictComp, gives_tuples: bool) -> bool:
 
 def _collect_pairs(node: ast.DictComp) -> ast.expr:
     """Turn a dict comprehension into a probe on its pairs: if two have one key, their order decides which stays."""
-    pairs = ast.ListComp(ast.Tuple([node.key, node.value], ast.Load()), node.generators)
+    pairs = ast.ListComp(build_pair(node), node.generators)
     return _call(probes.build_dict_from_loose, ast.copy_location(pairs, node))
 
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable, Iterator
 from random import Random
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -32,7 +32,7 @@ Dropped = Container[Term | None]
 SAMPLE_POINTS = 700
 MAX_MAGNITUDE = 10**9
 """Larger values are clipped, so that floats hold them and their sums exactly."""
-AtPoints: TypeAlias = NDArray[Any]
+type AtPoints = NDArray[Any]
 """A number or a Boolean for each sample point."""
 Point = tuple[Interpretation, tuple[int, ...]]
 """A sample, and values for the indices."""

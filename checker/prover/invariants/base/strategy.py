@@ -12,7 +12,6 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import Generic, TypeVar
 
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
@@ -41,9 +40,6 @@ from .interpretations import CopyWithPast, StateWithPast, build_interpretation
 from .sampling import RandomWalk, Samples, take_walks
 from .timestamps import Timestamps, find_timestamps
 
-Encoding = TypeVar("Encoding", SymbolicAlgorithm, SymbolicProtocol)
-"""A model as formulas: the first for one that delivers each packet as it receives it, the second for any other."""
-
 
 def translate_indirect(
     model: Model, load: str, traffic: Traffic, size: int | None = None, needs_loops: bool = False
@@ -61,7 +57,7 @@ def translate_indirect(
     return translate_with_loops(model, load, traffic=traffic, size=size)
 
 
-class Strategy(ABC, Generic[Encoding]):
+class Strategy[Encoding: (SymbolicAlgorithm, SymbolicProtocol)](ABC):
     """Samples runs, searches for an invariant, and checks that invariant again without Z3.
 
     `notes` explain special words of the conjuncts to the user.
@@ -76,7 +72,7 @@ class Strategy(ABC, Generic[Encoding]):
         self.problem, self.on_progress = problem, on_progress
         self.loaded = problem.calls.loaded  # the Python model with its settings
         self.bounds = problem.bounds  # the kinds of channels and sends, and the size of the runs for the final test
-        self.encoding: Encoding = encoding
+        self.encoding: Encoding = encoding  # a SymbolicAlgorithm if the model delivers each packet as it receives it
         self.notes: dict[str, str] = {}
         self.timestamps: Timestamps | None = None  # those by which the model names messages, if it does
 

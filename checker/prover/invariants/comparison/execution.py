@@ -106,7 +106,7 @@ class TracedModel:
         with _isolated(), self.tracer.trace(partial(allowance.spend, 1), shadows) as taken:
             try:
                 result.steps = self._collect_steps(call.method, getattr(self._model, call.method)(*arguments))
-            except (RecursionError, MemoryError, OverflowError):  # a proof has hypotheses that exclude these
+            except RecursionError, MemoryError, OverflowError:  # a proof has hypotheses that exclude these
                 raise OutOfWork from None
             except Exception as error:
                 raise_if_stop(error)

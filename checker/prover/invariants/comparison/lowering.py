@@ -137,7 +137,7 @@ def _compile_lowered(functions: list[FunctionType], small: int) -> list[tuple[Fu
                 source = _lower_literals(source, small)
                 modules[file] = [*nested_code(compile_quietly(ast.parse(source), file))]
                 linecache.cache[file] = len(source), None, source.splitlines(keepends=True), file
-        except (MissingSource, SyntaxError):
+        except MissingSource, SyntaxError:
             continue
         key = old.co_qualname, old.co_firstlineno, old.co_freevars
         same = [code for code in modules[file] if (code.co_qualname, code.co_firstlineno, code.co_freevars) == key]

@@ -8,15 +8,12 @@ do that, because it does not keep the history that such an invariant reads, such
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import TypeVar
 
 from precede.checker.core.result import SendEvent
 from ...trusted.smt.evaluation import Tables
 from ...trusted.smt.terms import INT
 from ..base.vectorised import InterpretationBatch
 from .observer import Observer
-
-AnyObserver = TypeVar("AnyObserver", bound=Observer)
 
 
 def batch_states(processes: int, states: Sequence[Tables]) -> InterpretationBatch:
@@ -37,7 +34,9 @@ def explore_batches(start: Observer, on_progress: Callable[[str], None]) -> Iter
         yield batch_states(start.run.bounds.processes, [observer.tabulate_state() for observer in level])
 
 
-def explore_levels(start: AnyObserver, on_progress: Callable[[str], None]) -> Iterator[list[AnyObserver]]:
+def explore_levels[AnyObserver: Observer](
+    start: AnyObserver, on_progress: Callable[[str], None]
+) -> Iterator[list[AnyObserver]]:
     """Yield a shortest run to each global state within the bound, one list per breadth-first level."""
     level, seen = [start], {start.run.global_state()}
     while level:

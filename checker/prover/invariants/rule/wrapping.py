@@ -5,7 +5,7 @@ from __future__ import annotations
 import linecache
 from collections.abc import Iterator
 from dataclasses import is_dataclass, replace
-from typing import Any, TypeVar
+from typing import Any
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.code.declared_fields import is_frozen
@@ -15,10 +15,8 @@ from precede.models import Model
 from ...trusted.symexec.translation.rule_model import RuleModel
 from .buffer_search import Field
 
-Wrapper = TypeVar("Wrapper", bound=Model)
 
-
-def wrap_model(kind: type[Wrapper], model: Model, *fields: Any) -> Wrapper:
+def wrap_model[Wrapper: Model](kind: type[Wrapper], model: Model, *fields: Any) -> Wrapper:
     """Return `kind(model, *fields)`, with the name and the assumptions of the model.
 
     Analyses of a model's code enter only the user's modules, and follow `__wrapped__` as they do for a decorator.

@@ -190,7 +190,7 @@ def record_calls(test: BugTest, folder: Path) -> Recording:
         try:
             test.run(folder, *(["-r", recorder, "-"] if is_javascript else [recorder]), PRECEDE_RECORDING=str(file))
             data = json.loads(file.read_bytes())
-        except (TimeoutExpired, OSError, ValueError):
+        except TimeoutExpired, OSError, ValueError:
             raise UnsupportedRun("its calls of the library could not be recorded") from None
     if data["obstacles"]:
         raise UnsupportedRun(data["obstacles"][0])

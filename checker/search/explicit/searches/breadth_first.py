@@ -148,7 +148,7 @@ class BreadthFirstSearch(BlockSearch):
         for _ in self.levels():
             pass
 
-    def levels(self) -> Generator[list[Array], None, None]:
+    def levels(self) -> Generator[list[Array]]:
         """Yield the state vectors of each level, in two halves, until the search ends or is stopped.
 
         Later levels overwrite the arrays.

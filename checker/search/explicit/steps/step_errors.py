@@ -5,21 +5,18 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 from functools import wraps
-from typing import NoReturn, ParamSpec, TypeVar
+from typing import NoReturn
 
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.support.errors import ModelError
 from .local_steps import NOT_ADDRESSED, OTHER_DESTINATIONS, UNKNOWN_EVENT
-
-Parameters = ParamSpec("Parameters")
-Found = TypeVar("Found")
 
 
 class ForwardingNeeded(ModelError):
     """A model has used a message that the search did not track. `ModelCalls.forwards` is now set: search again."""
 
 
-def retry_with_forwarding(search: Callable[Parameters, Found]) -> Callable[Parameters, Found]:
+def retry_with_forwarding[**Parameters, Found](search: Callable[Parameters, Found]) -> Callable[Parameters, Found]:
     """Decorate a search so that it starts again if the model turns out to need stored and carried messages.
 
     Tracking them adds states, so a model that never uses one does not pay for it (see `protocol_tables`).

@@ -7,7 +7,7 @@ no memory until they are written. `reserve_large` and `reserve_hashed` therefore
 from __future__ import annotations
 
 from functools import cache
-from typing import Any, Protocol, Self, TypeVar, get_type_hints
+from typing import Any, Protocol, Self, get_type_hints
 
 import numpy as np
 from numpy.typing import NDArray
@@ -58,11 +58,9 @@ class HashedTable(Table, Protocol):
         """The hash index. A slot has the number of an entry + 1, or 0 if it is free."""
 
 
-AnyTable = TypeVar("AnyTable", bound=Table)
-AnyHashedTable = TypeVar("AnyHashedTable", bound=HashedTable)
-
-
-def new_table(kind: type[AnyTable], *, has_null: bool = False, **entry_shapes: tuple[int, ...]) -> AnyTable:
+def new_table[AnyTable: Table](
+    kind: type[AnyTable], *, has_null: bool = False, **entry_shapes: tuple[int, ...]
+) -> AnyTable:
     """Return an empty table whose arrays have the annotated types. With `has_null`, entry 0 is there to mean "none".
 
     `entry_shapes` names the columns in which an entry has more than one number.
@@ -108,7 +106,7 @@ def append(table: Table, *columns: NDArray[Any]) -> None:
     table.size[0] += extra
 
 
-def reserve_large(table: AnyTable, extra: int) -> AnyTable:
+def reserve_large[AnyTable: Table](table: AnyTable, extra: int) -> AnyTable:
     """Return the table with room for `extra` more entries. Faster than `reserve` if it may grow large."""
     needed = int(table.size[0]) + extra
     if needed > REALLOCATE_ABOVE and any(len(array) < needed for array in get_columns(table).values()):
@@ -117,7 +115,7 @@ def reserve_large(table: AnyTable, extra: int) -> AnyTable:
     return table
 
 
-def reserve_hashed(table: AnyHashedTable, extra: int) -> AnyHashedTable:
+def reserve_hashed[AnyHashedTable: HashedTable](table: AnyHashedTable, extra: int) -> AnyHashedTable:
     """Return the table with room for `extra` more entries, also in its hash index."""
     size = int(table.size[0])
     if size + extra > len(table.table) * MAX_LOAD:
@@ -131,7 +129,7 @@ def reserve_hashed(table: AnyHashedTable, extra: int) -> AnyHashedTable:
     return table
 
 
-def _move(table: AnyTable, capacity: int) -> AnyTable:
+def _move[AnyTable: Table](table: AnyTable, capacity: int) -> AnyTable:
     """Move the table to new arrays of at least `capacity` entries, freeing each old array as soon as it is copied."""
     length = max(capacity, min(SPARE_FACTOR * capacity, MAX_SPARE_LENGTH))
     size, moved = int(table.size[0]), {}

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
+from precede.checker.core.code.grammar import build_pair
 from precede.checker.prover.trusted.symexec.rewriting.trees import build_call
 from . import syntax as tla
 from .containers import map_sequence
@@ -41,7 +42,7 @@ class _HasEffect(Exception):
 
 def translate_comprehension(context: Context, node: Comprehension, consumer: Any) -> Value:
     """Translate `consumer(node)` for all, any, list, set, frozenset or dict. For `next`, only the first item counts."""
-    item = ast.Tuple([node.key, node.value], ast.Load()) if isinstance(node, ast.DictComp) else node.elt
+    item = build_pair(node) if isinstance(node, ast.DictComp) else node.elt
     if consumer in (all, any):
         item = build_call(bool, item)
     for part in ast.walk(node):

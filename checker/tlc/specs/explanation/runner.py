@@ -89,7 +89,7 @@ def _explain(tools: Tools, search: Search, parse: Parse, trace: TlaTrace, locate
                 return _explain_invariant(tools, *prepare(), trace, follows_steps=True)
             except NothingFalse:
                 raise
-            except (NoExplanation, LookupError, ValueError, RecursionError):  # the steps are not essential
+            except NoExplanation, LookupError, ValueError, RecursionError:  # the steps are not essential
                 tools.note_omission(INCOMPLETE, "precede could not follow the steps")
         return _explain_invariant(tools, *prepare(), trace, follows_steps=False)
     if operator:

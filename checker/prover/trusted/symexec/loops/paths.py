@@ -16,7 +16,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Iterator, Sequence
-from typing import TypeVar
 
 from ...smt import terms as smt
 from ...smt.solver import is_valid
@@ -90,10 +89,9 @@ class ExecutionPath(Extension):
 
 
 PathExtender = Callable[[ExecutionPath], Sequence[Extension]]
-AnyPath = TypeVar("AnyPath", bound=ExecutionPath)
 
 
-def explore_paths(follow: Callable[[list[bool]], AnyPath]) -> Iterator[AnyPath]:
+def explore_paths[AnyPath: ExecutionPath](follow: Callable[[list[bool]], AnyPath]) -> Iterator[AnyPath]:
     """Yield all paths; `follow` executes the first one that begins with the given decisions. Raises Unsupported.
 
     For two independent tests, the prefixes are [], [False], [True, False] and [False, False], which give the paths with

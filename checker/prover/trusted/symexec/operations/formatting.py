@@ -170,7 +170,7 @@ def _accepts_specification(value: Value, specification: str) -> bool:
     sample: object = "" if is_string(value) else None
     try:
         format(0 if is_number(value) else sample, specification)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
     return True
 
@@ -184,7 +184,7 @@ def _format_string(evaluator: Evaluator, template: str, args: list[Value], keywo
         is_plain = all(re.fullmatch(r"\w*", name) and not spec for name, spec in fields)
         if is_plain:
             template.format(*[""] * len(known_arguments), **dict.fromkeys(keywords, ""))
-    except (LookupError, AttributeError, TypeError, ValueError):
+    except LookupError, AttributeError, TypeError, ValueError:
         is_plain = False
     if not is_plain:
         raise Unsupported("this use of format is not understood")

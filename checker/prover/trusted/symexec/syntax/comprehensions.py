@@ -16,6 +16,7 @@ import ast
 from collections.abc import Callable, Sequence
 from functools import partial
 
+from precede.checker.core.code.grammar import build_pair
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
@@ -36,7 +37,7 @@ def evaluate_comprehension(
 
     def element() -> Value:
         if isinstance(node, ast.DictComp):
-            return sym.tuple_of(evaluator.evaluate(node.key), evaluator.evaluate(node.value))
+            return sym.tuple_of(*map(evaluator.evaluate, build_pair(node).elts))
         return evaluator.evaluate(node.elt)
 
     items = _comprehension(evaluator, node.generators, element)

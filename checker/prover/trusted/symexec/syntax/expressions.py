@@ -9,10 +9,8 @@ The test is meanwhile part of the path condition, so the obligation of `d[k]`, "
 """
 
 from __future__ import annotations
-import __future__
 
 import ast
-import sys
 from collections import deque
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext
@@ -350,12 +348,6 @@ def _evaluate_dict(evaluator: Evaluator, keys: Sequence[ast.expr | None], values
 def make_closure(evaluator: Evaluator, node: Definition) -> Closure:
     """Create the value of a lambda or a local function, with its defaults."""
     spec = node.args
-    # Without `from __future__ import annotations`, Python up to 3.13 evaluates the annotations at this point.
-    are_strings = evaluator.scope.function.__code__.co_flags & __future__.annotations.compiler_flag
-    if sys.version_info < (3, 14) and not are_strings:
-        annotations = [getattr(x, "annotation", None) for x in ast.iter_child_nodes(spec)]
-        for annotation in filter(None, [*annotations, getattr(node, "returns", None)]):
-            _check_annotation(evaluator, annotation)
     # Pair each parameter with its default. The positional defaults belong to the last parameters.
     positional = [*spec.posonlyargs, *spec.args]
     defaults = list(zip(positional[len(positional) - len(spec.defaults) :], spec.defaults, strict=True))

@@ -19,7 +19,6 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
-from typing import TypeVar
 
 from ...smt import terms as smt
 from ...smt.terms import Term
@@ -35,10 +34,8 @@ from ..operations.untracked import check_nesting, require_fit
 from ..values import SymCollection, SymTuple, Untracked, Value, all_parts
 from ..values.sites import Sharing
 
-Result = TypeVar("Result")
 
-
-def run_translation(translate: Callable[[Translation], Result], size: int | None) -> Result:
+def run_translation[Result](translate: Callable[[Translation], Result], size: int | None) -> Result:
     """Call `translate` with a new Translation, and start again whenever an untracked field turns out to be used."""
     while True:
         translation = Translation(size)
