@@ -38,7 +38,7 @@ def test_every_public_function_explains_its_arguments():
 
 def test_an_error_that_no_argument_explains_is_passed_on():
     @explain_arguments
-    def measure(size: int | None):
+    def measure(size: "int | None"):  # noqa: UP037 (the annotations of the public functions are text)
         return len(size)
 
     with pytest.raises(TypeError, match="has no len"):
