@@ -144,8 +144,10 @@ def test_only_a_default_run_whose_header_keeps_growing_is_shortened(compare, cap
     """The k-th header of each of 3 processes has 100 k bytes, so 1 MiB is reached after about 84 sends of each."""
     load = ["--processes", "3", "--seeds", "1", "--delay-shape", "constant", "--json", "runs.json"]
     assert run(["study", "compare", *load, *words.split()]) == (3 if is_shortened else 0)
-    (row,) = json.loads(Path("runs.json").read_text())["runs"]
-    assert ("incomplete: mine.py:Counting: the header kept growing" in capsys.readouterr().out) == is_shortened
+    result = json.loads(Path("runs.json").read_text())
+    (row,) = result["runs"]
+    assert ("incomplete: the bytes and memory of mine.py:Counting" in capsys.readouterr().out) == is_shortened
+    assert any("give --measured" in clause for clause in result["restrictions"]) == is_shortened
     costs = ("bytes", "memory", "estimated_bytes", "estimated_memory", "processor_seconds")
     assert {row[name] is None for name in costs} == {is_shortened}
     if is_shortened:

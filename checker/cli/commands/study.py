@@ -154,7 +154,7 @@ def compare(json_target: str | None, **values: Any) -> int:
     A MODEL is built-in or path.py:Class. Readings and parameters follow it after plus signs, as in sa+K=20 or
     ks+KS-10b. Every model gets the same sends and delays. Prints a table, and writes it with a figure into --out.
 
-    Exit code 12: a model delivered too early or twice; 11: it never delivered a message; 3: the comparison was stopped.
+    Exit code 12: a model delivered too early or twice; 11: it never delivered a message; 3: the table is incomplete.
     """
     options = CostOptions(**values)
     comparison, folder = plan_cost_comparison(options), options.locate_folder()

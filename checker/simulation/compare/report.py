@@ -36,10 +36,7 @@ RUNS_FILE = "runs.json"
 """Has what --json prints. The folder runs/ is only a cache, and lacks the runs of a user's model."""
 MAX_MODELS = 8
 """The number of colours that the plot has."""
-SHORTENED_NOTE = (
-    "the header kept growing, so the runs were shortened, and their bytes, memory and processor time not measured; "
-    "give --measured for runs of a fixed length"
-)
+SHORTENED_NOTE = "the header kept growing, so the runs were shortened; give --measured for runs of a fixed length"
 
 
 def prepare_folder(folder: Path) -> None:
@@ -106,6 +103,8 @@ class LoadComparison(MeasurementResult):
         if self.missing:
             done = f"{len(self.rows)} of {len(self.tasks)} runs"
             self.caption.append(f"incomplete: stopped after {done}, so some means have fewer seeds.")
+        if shortened := dict.fromkeys(task.name for task in self.tasks if self._is_shortened(task)):
+            self.caption.append(f"incomplete: the bytes and memory of {', '.join(shortened)} were not measured.")
 
     def write_files(self, folder: Path) -> list[Path]:
         """Write the figure and the table, and return their files. An incomplete comparison replaces no earlier one."""
@@ -139,6 +138,8 @@ class LoadComparison(MeasurementResult):
             clauses += describe_changes(self._changed_variables[task.name])
             if task.engine == "kernel" and task.loaded.name == "rst" and task.load.processes > MAX_RST_PROCESSES:
                 clauses.append(f"above {MAX_RST_PROCESSES} processes, the times are those of jang")
+            if self._is_shortened(task):
+                clauses.append(SHORTENED_NOTE)
             for clause in clauses:
                 names.setdefault(clause, []).append(task.name)
         return [f"{', '.join(dict.fromkeys(models))}: {clause}" for clause, models in names.items()]
@@ -157,8 +158,6 @@ class LoadComparison(MeasurementResult):
         text_columns = rows[0].index("model"), len(rows[0]) - 1  # the last has remarks, such as "violated"
         cells = format_table(rows, right=[column for column in range(len(rows[0])) if column not in text_columns])
         remarks = [*summary.format_remarks(self.points), *self.unchecked]
-        if shortened := dict.fromkeys(task.name for task in self.tasks if self._is_shortened(task)):
-            remarks.append(f"incomplete: {', '.join(shortened)}: {SHORTENED_NOTE}.")
         return [*self.caption, *self.restrictions, "", *cells, "", *remarks]
 
     def as_json(self) -> dict[str, Any]:
