@@ -1,4 +1,4 @@
-"""Reads signatures, annotations, globals and bytecode alike on Python 3.15 and on the playground's 3.14.
+"""Reads signatures, annotations, globals, counters and bytecode alike on Python 3.15 and on the playground's 3.14.
 
 Since 3.14, Python evaluates an annotation when it is read, which fails for a name that only type checkers import. Since
 3.15, a global may be a placeholder for a lazy import. The checker and the runtime read a user's code through this file.
@@ -15,6 +15,7 @@ from annotationlib import Format
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import count
 from types import CodeType, FunctionType, MappingProxyType, MethodType
 from typing import Any
 
@@ -67,6 +68,15 @@ def read_global(namespace: dict[str, Any], name: str) -> Any:
         with suppress(Exception):  # the model may never use it, and otherwise gets the error itself
             namespace[name] = namespace[name].resolve()
     return namespace.get(name)
+
+
+def split_count(counter: count[int]) -> tuple[int, int]:
+    """Return the next value and the step. Raises ValueError unless both are integers.
+
+    Python no longer copies a counter. Only its text, such as "count(3, 2)", shows them without advancing it.
+    """
+    start, _, step = repr(counter).removeprefix("count(").removesuffix(")").partition(",")
+    return int(start), int(step or 1)
 
 
 def list_instructions(code: CodeType) -> Iterator[dis.Instruction]:

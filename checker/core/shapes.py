@@ -15,13 +15,14 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from contextlib import suppress
 from enum import Enum
 from functools import cached_property
-from itertools import chain
+from itertools import chain, count
 from operator import is_, lt
 from pickle import PicklingError
 from types import BuiltinFunctionType, CellType, CodeType, FunctionType, ModuleType
 from typing import Any
 
 from precede.checker.support.job_caches import around_all_jobs
+from precede.models.introspection import split_count
 from .code.bytecode import is_assigned_once
 from .code.classes import slots_of
 from .code.provenance import is_written_in_c
@@ -280,6 +281,9 @@ def _is_extension_type(cls: type) -> bool:
 
 def _reduce(value: Any) -> Sequence[Any]:
     """Split an object of an extension type, such as a Decimal or a date, as `copy` does."""
+    if type(value) is count:
+        with suppress(ValueError):
+            return _Opaque(count), split_count(value), None
     try:
         reduced = value.__reduce_ex__(4)
     except TypeError, RuntimeError, PicklingError:

@@ -22,7 +22,7 @@ from types import CellType, CodeType, FunctionType, MappingProxyType, MemberDesc
 from typing import Any, NamedTuple
 from uuid import UUID
 
-from precede.models.introspection import FROZEN_DICT
+from precede.models.introspection import FROZEN_DICT, split_count
 
 
 class Shape(NamedTuple):
@@ -117,12 +117,6 @@ def _require(parts: tuple[Any, ...], *types: type) -> tuple[Any, ...]:
     return parts
 
 
-def _split_count(counter: count[int]) -> tuple[int, ...]:
-    """Return the next value and the step. Only the text, such as "count(3, 2)", shows them without advancing it."""
-    start, _, step = repr(counter).removeprefix("count(").removesuffix(")").partition(",")
-    return int(start), int(step or 1)
-
-
 def _split_proxy(proxy: MappingProxyType[Any, Any]) -> tuple[Any, ...]:
     """Return the mapping itself, which the state may change under another name. Only the collector can reach it."""
     return tuple(gc.get_referents(proxy))
@@ -166,7 +160,7 @@ STANDARD_SHAPES: dict[type, Shape] = {
     UserList: _mutable(lambda v: (v.data,), lambda p: _wrap(UserList(), *_require(p, list))),
     MappingProxyType: _mutable(_split_proxy, lambda p: MappingProxyType(*p)),
     MethodType: _mutable(lambda v: (v.__func__, v.__self__), lambda p: MethodType(*p)),
-    count: _mutable(_split_count, lambda p: count(*_require(p, int, int))),
+    count: _mutable(split_count, lambda p: count(*_require(p, int, int))),
     object: _mutable(lambda v: (), lambda p: object()),
     # Before Python 3.15, an unused class keeps this place.
     FROZEN_DICT or type("frozendict", (), {}): _immutable(lambda v: _split_dict(dict(v)), _build_frozen_dict),

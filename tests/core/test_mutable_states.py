@@ -6,6 +6,7 @@ The models are in tests/cases/check/mutable.py.
 from __future__ import annotations
 
 import copy
+import itertools
 import random
 import re
 import sys
@@ -212,12 +213,20 @@ def cyclic() -> Any:
         (lambda: Box(peers={2: Box(lock=threading.Lock())}), "state.peers[2].lock is a lock, which cannot be copied"),
         (lambda: {"log": [sys.__stderr__]}, "state['log'][0] is a TextIOWrapper, which cannot be copied"),
         (lambda: Slotted(threading.Event()), "state.b is a threading.Event, and state.b._cond._lock"),
+        (lambda: [itertools.count(0.5)], "state[0] is a count, which cannot be copied"),
         (cyclic, "state.peers[0].owner is state again, which makes a cycle"),
     ],
 )
 def test_what_cannot_be_copied_is_refused_with_its_path(start: Any, says: str) -> None:
     with pytest.raises(ModelError, match=re.escape(f"Mine.start returns a state in which {says}")):
         calls_of(start, Step).start(1)
+
+
+@pytest.mark.parametrize(("start", "step"), [(0, 1), (5, -2), (2**70, 1)])
+def test_a_counter_in_a_state_goes_on_where_it_was(start: int, step: int) -> None:
+    state = state_after(3, lambda: [itertools.count(start, step)], lambda s: s.append(next(s[0])))
+    assert state[1:] == [start, start + step, start + 2 * step]
+    assert freeze(itertools.count(start, step)) == freeze(itertools.count(start, step)) != freeze(state[0])
 
 
 def test_a_global_in_a_state_stays_that_object_and_must_not_change() -> None:
