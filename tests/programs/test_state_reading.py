@@ -207,7 +207,7 @@ OPAQUE = {
     "warning": (in_loop("n = 0", "pass", BUMP + "import warnings\nwarnings.showwarning = bump"), "bump"),
     "overloads": (in_loop("pass", "typing.get_overloads(f) or typing.overload(f)", OVERLOADED), "get_overloads"),
     "capacity": (in_loop("a = []", "a.__sizeof__(); a.extend(range(99)); del a[50:]"), "__sizeof__"),
-    "extension": (in_loop("pass", "packer.pack(0)", "import msgpack\npacker = msgpack.Packer()"), "Packer"),
+    "extension": (in_loop("pass", "packer.compress(b'a')", "import zlib\npacker = zlib.compressobj()"), "Compress"),
     "iterator of a dict": (in_loop("pass", "next(keys)", "keys = iter(dict.fromkeys('ab'))"), "dict_keyiterator"),
     "generator of random numbers": (in_loop("pass", "r.random()", "import random\nr = random.Random(1)"), "Random"),
     "file": (in_loop("pass", "open('count', 'a').write('.')"), "a file"),
