@@ -155,6 +155,10 @@ def test_a_property_of_the_user_is_checked(wanted):
     assert run_long_on("bss", properties=[wanted]).violation.item.function is wanted
 
 
+def test_the_bounds_of_a_slice_are_constants():
+    assert ModelCode([lambda window: window[20:300]]).constants == {20, 300}
+
+
 def test_the_counting_of_labels_adds_no_constants():
     assert ModelCode([build_problem("ks").calls.model]).constants <= ModelCode([KS()]).constants | {0, 1}
 

@@ -188,7 +188,7 @@ class NamedCode(Walk):
             return *value, type(value)
         if isinstance(value, MAPPINGS):
             return *value.keys(), *value.values()
-        if isinstance(value, range):
+        if isinstance(value, range | slice):  # the compiler makes one constant of the bounds in `x[:256]`
             return value.start, value.stop
         if type(value) in WRAPPERS:
             return list_wrapped(value)

@@ -116,8 +116,9 @@ class ModelSource:
                 continue
             if isinstance(value, CodeType):
                 yield from self._list_integers(value)
-            elif isinstance(value, int) and instruction.positions and instruction.positions.lineno:
-                yield instruction.positions.lineno, abs(value)
+            elif instruction.positions and (line := instruction.positions.lineno):
+                parts = (value.start, value.stop) if isinstance(value, slice) else (value,)
+                yield from ((line, abs(part)) for part in parts if isinstance(part, int))
 
 
 def _has_arithmetic(node: ast.AST) -> bool:
