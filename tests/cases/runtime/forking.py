@@ -4,6 +4,7 @@ import asyncio
 import os
 import socket
 import sys
+from contextlib import suppress
 
 from precede.runtime import NodeClosed, connect
 
@@ -40,6 +41,11 @@ async def send():
         os._exit(0)
 
 
+async def send_until_exit():
+    with suppress(SystemExit):  # in a forked child, asyncio loses an exception that leaves a task, and hangs
+        await send()
+
+
 async def restart():
     async with node(1) as one, node(3) as three, asyncio.timeout(20):
         print(*[(await three.receive()).payload.decode() for _ in range(2)])
@@ -51,4 +57,5 @@ if sender := os.fork():
     os.waitpid(sender, 0)
     asyncio.run(restart())
 else:
-    asyncio.run(send())
+    # asyncio.run would wait for the other tasks, which a forked child cannot resume.
+    asyncio.new_event_loop().run_until_complete(send_until_exit())

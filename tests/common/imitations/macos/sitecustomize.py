@@ -30,6 +30,9 @@ class System(types.ModuleType):
     def __new__(cls, *arguments):  # an import makes each module by type(sys)(name)
         return types.ModuleType(*arguments)
 
+    def __getattr__(self, name):  # without it, Python specialises `sys.platform` and bypasses the property
+        raise AttributeError(f"module 'sys' has no attribute {name!r}")
+
     @property
     def platform(self):
         return "darwin" if is_ours(sys._getframe(1)) else "linux"
