@@ -19,7 +19,10 @@ REGION, KEY = "us-east-1", "testing"
 @contextmanager
 def s3_server(scratch: Path) -> Iterator[fs.S3FileSystem]:
     """Start the server with the bucket `logs`, point the environment at it, and yield a client. Skips without moto."""
-    program = shutil.which("moto_server") or pytest.skip("needs moto_server: pip install 'moto[s3]' flask flask-cors")
+    program = shutil.which("moto_server")
+    # pyenv also has a shim for a program of another Python, which then fails.
+    if not program or subprocess.run([program, "--help"], capture_output=True).returncode:
+        pytest.skip("needs moto_server: pip install 'moto[s3]' flask flask-cors")
     log = scratch / "moto.log"
     with log.open("wb") as output:
         server = subprocess.Popen([program, "--host", LOOPBACK, "--port", "0"], stdout=output, stderr=output)
