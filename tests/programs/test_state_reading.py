@@ -1,10 +1,8 @@
 """precede reads the state of a Python program. Wherever the program keeps something, it is seen, or nothing is read."""
 
-import os
 import shlex
 import shutil
 import subprocess
-import sys
 from contextlib import closing
 from pathlib import Path
 from textwrap import indent
@@ -18,12 +16,8 @@ from precede.checker.programs.search import driver, guess_testing
 from precede.checker.render.report import format_verdict
 from precede.checker.support.errors import UsageError
 from tests.common.fixtures.example_nodes import copy_example
+from tests.common.support.program_python import PYTHON, needs_reading
 
-PYTHON = os.environ.get("PRECEDE_TEST_PYTHON", sys.executable)
-"""The interpreter of the programs. The reading depends on its version, so try each one that is supported."""
-needs_reading = pytest.mark.skipif(
-    sys.executable == PYTHON and sys.version_info >= (3, 14), reason="the memory of this Python cannot be read"
-)
 INIT = b'{"type":"init","me":1,"processes":2,"seed":1,"time":1800000000001}'
 TIMER = b'{"type":"timer","time":1800000060001}'
 ANSWER = 'print("{}", flush=True)'
