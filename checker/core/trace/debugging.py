@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ast
 import inspect
+import os
 import sys
 from bdb import Bdb, BdbQuit
 from collections.abc import Callable, Iterator
@@ -34,7 +35,7 @@ from .replay import load_trace_model, start_run
 from .values import printable
 
 ENTRY_HOOK = "__precede_entered__"
-"""The global name of a function that the changed method calls first, to get its own code back."""
+"""The global name of a function that the changed method calls first, to get its own code back, and `breakpoint`."""
 
 
 class _CallEnded(BaseException):
@@ -151,6 +152,13 @@ def _end_session(frame: FrameType | None) -> NoReturn:
     raise Stop
 
 
+def _start_pdb() -> None:
+    """Stop in the caller. The pdb of `breakpoint()` would quit by `sys.exit(1)`, which looks like the model's fault."""
+    from pdb import Pdb
+
+    Pdb(colorize=True).set_trace(sys._getframe(1))
+
+
 @contextmanager
 def _breakpoint_inserted(model: Model, method: str) -> Iterator[None]:
     """Make the next call of a method begin with `breakpoint()`. Raises UsageError if it has no source."""
@@ -165,8 +173,13 @@ def _breakpoint_inserted(model: Model, method: str) -> Iterator[None]:
         restore_code(function, changed, original)
         function.__globals__.pop(ENTRY_HOOK, None)
 
+    def enter() -> Callable[[], None]:
+        restore()
+        is_pdb = os.environ.get("PYTHONBREAKPOINT", "") in ("", "pdb.set_trace")
+        return _start_pdb if is_pdb and sys.breakpointhook is sys.__breakpointhook__ else breakpoint
+
     try:
-        function.__code__, function.__globals__[ENTRY_HOOK] = changed, restore
+        function.__code__, function.__globals__[ENTRY_HOOK] = changed, enter
         yield
     finally:
         restore()
@@ -181,9 +194,9 @@ def _compile_with_breakpoint(function: FunctionType) -> CodeType | None:
         definition = next(node for node in definitions if find_first_line(node) == code.co_firstlineno)
         has_docstring = ast.get_docstring(definition) is not None and len(definition.body) > 1
         index = 1 if has_docstring else 0
-        # A debugger stops at the next line after the call or, from Python 3.13, at the next instruction. For both to be
-        # the first statement, the calls belong to the line of `def`, and the tuple of their results to that statement.
-        statement = ast.parse(f"{ENTRY_HOOK}(), breakpoint()").body[0]
+        # Some debuggers stop at the next line after the call, and pdb at the next instruction. For both to be the first
+        # statement, the calls belong to the line of `def`, and the tuple of their result to that statement.
+        statement = ast.parse(f"{ENTRY_HOOK}()(),").body[0]
         for node in ast.walk(statement):
             is_outer = isinstance(node, ast.Expr | ast.Tuple)
             line = definition.body[index].lineno if is_outer else definition.lineno
