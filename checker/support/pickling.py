@@ -18,7 +18,7 @@ class DeferredValues:
         """Return how to rebuild a value, as `__reduce__` does; NotImplemented leaves it to the usual pickling."""
         if type(value) is ForwardRef:  # the type of a field, which holds all globals of its module
             return ForwardRef, (value.__forward_arg__,)
-        if type(value) is getattr(typing, "TypeAliasType", None):  # pickle would import its module
+        if type(value) is typing.TypeAliasType:  # pickle would import its module
             return ForwardRef, (value.__name__,)
         if type(value) is LAZY_IMPORT:
             return itemgetter(0), ([value.resolve()],)

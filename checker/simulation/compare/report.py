@@ -103,8 +103,10 @@ class LoadComparison(MeasurementResult):
         if self.missing:
             done = f"{len(self.rows)} of {len(self.tasks)} runs"
             self.caption.append(f"incomplete: stopped after {done}, so some means have fewer seeds.")
-        if shortened := dict.fromkeys(task.name for task in self.tasks if self._is_shortened(task)):
-            self.caption.append(f"incomplete: the bytes and memory of {', '.join(shortened)} were not measured.")
+        shortened = [task.name for task in self.tasks if self._is_shortened(task)]
+        if shortened:
+            names = ", ".join(dict.fromkeys(shortened))
+            self.caption.append(f"incomplete: the bytes and memory of {names} were not measured.")
 
     def write_files(self, folder: Path) -> list[Path]:
         """Write the figure and the table, and return their files. An incomplete comparison replaces no earlier one."""
