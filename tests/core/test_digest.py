@@ -14,6 +14,7 @@ from precede.checker.core.loading import digest, load_model
 from precede.checker.core.loading.digest import MODELS_FOLDER, hash_code, is_known_to_differ, model_digest
 from precede.checker.support.errors import UsageError
 from precede.models.catalog import CATALOG
+from tests.common.support.other_pythons import install_python
 
 RELEASED = Path(__file__).parents[1] / "released"
 SAMPLES = RELEASED / "0.11-865e979f" / "digests"
@@ -171,11 +172,10 @@ json.dump({name: model_digest(load_model(name).model) for name in sys.argv[1:]},
 @pytest.mark.skipif(not shutil.which("micromamba"), reason="needs micromamba, which installs other Pythons")
 @pytest.mark.parametrize("version", ["3.14"])
 def test_another_python_has_the_same_digests(version, tmp_path):
-    create = ["micromamba", "create", "--yes", "--override-channels", "--channel", "conda-forge"]
-    subprocess.run([*create, "--prefix", tmp_path / "other", f"python={version}"], check=True)
+    python = install_python(version, tmp_path / "other")
     (tmp_path / "precede").mkdir()
     for package in ("checker", "models"):
         (tmp_path / "precede" / package).symlink_to(MODELS_FOLDER.parent / package)
     names = [*CATALOG, f"{SAMPLES / 'mine.py'}:Mine", f"{PORTABLE_MODELS}:WithFString"]
-    there = subprocess.check_output([tmp_path / "other/bin/python", "-BEsc", HASHER, *names], cwd=tmp_path)
+    there = subprocess.check_output([python, "-BEsc", HASHER, *names], cwd=tmp_path)
     assert json.loads(there) == {name: model_digest(load_model(name).model) for name in names}

@@ -13,7 +13,6 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.search import reduction
 from tests.common.oracles.reference_explorer import ReferenceExplorer
-from tests.common.support.program_python import PYTHON, needs_reading
 
 CASES = Path(__file__).parents[1] / "cases" / "faults"
 CRASH = {"sends": 2, "crash": 1, "partial_sends": True}
@@ -78,7 +77,7 @@ def test_flooding_has_the_states_of_the_reference_explorer():
 
 
 def quorum(*words: str) -> str:
-    return shlex.join([PYTHON, str(CASES / "quorum.py"), *words])
+    return shlex.join([sys.executable, str(CASES / "quorum.py"), *words])
 
 
 @pytest.mark.slow
@@ -88,7 +87,7 @@ def test_the_built_in_majority_echo_is_decided_with_packets_to_oneself():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("words", ["", pytest.param("loop acks", marks=needs_reading)])
+@pytest.mark.parametrize("words", ["", "loop acks"])
 def test_a_program_that_echoes_is_decided(words):
     result = check(program=quorum(*words.split()), **BENCHMARK).result
     assert result.verdict == "holds" and result.reduced

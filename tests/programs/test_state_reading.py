@@ -2,7 +2,7 @@
 
 import shlex
 import shutil
-import subprocess
+import sys
 from contextlib import closing
 from pathlib import Path
 from textwrap import indent
@@ -16,18 +16,18 @@ from precede.checker.programs.search import driver, guess_testing
 from precede.checker.render.report import format_verdict
 from precede.checker.support.errors import UsageError
 from tests.common.fixtures.example_nodes import copy_example
-from tests.common.support.program_python import PYTHON, needs_reading
+from tests.common.support.other_pythons import install_python
 
 INIT = b'{"type":"init","me":1,"processes":2,"seed":1,"time":1800000000001}'
 TIMER = b'{"type":"timer","time":1800000060001}'
 ANSWER = 'print("{}", flush=True)'
 
 
-def read_states(source, inputs=(INIT, TIMER, TIMER, INIT)):
+def read_states(source, inputs=(INIT, TIMER, TIMER, INIT), python=sys.executable):
     """Return what the injected code says after each input."""
     Path("program.py").write_text(f"import json, sys\n{source}\n")
     Path("helper.py").write_text("count = 0\ndef bump():\n    global count\n    count += 1\n")
-    child = ChildProcess([PYTHON, "program.py"], 60, set(), "states")
+    child = ChildProcess([str(python), "program.py"], 60, set(), "states")
     with closing(child):
         return [child.request(line) and child.request(STATE_REQUEST).decode() for line in inputs]
 
@@ -77,6 +77,9 @@ SEEN = {
     "generator's variable": in_loop("g = f()", "next(g)", COUNTER),
     "generator's position": in_loop("g = f()", "next(g)", "def f():\n    yield\n    yield"),
     "generator's loop": in_loop("g = f()", "next(g)", "def f():\n    for _ in range(9):\n        yield"),
+    "generator's list": in_loop("g = f()", "next(g)", "def f():\n    for _ in [0] * 9:\n        yield"),
+    "generator's delegate": in_loop("g = f()", "next(g)", "def f():\n    yield from (0,) * 9"),
+    "generator expression": in_loop("g = (0 for _ in [0] * 9)", "next(g)"),
     "iterator": in_loop("g = iter([0, 0, 0])", "next(g)"),
     "itertools.count": in_loop("g = itertools.count()", "next(g)", "import itertools"),
     "own module": in_loop("helper.count = 0", "helper.bump()", "import helper"),
@@ -108,7 +111,6 @@ SEEN = {
 
 
 @pytest.mark.parametrize("place", slow(SEEN, ("global of a new function", "generator's loop", "computed name")))
-@needs_reading
 def test_what_a_program_keeps_changes_its_digest(place):
     states = read_states(SEEN[place], (INIT, TIMER, TIMER, INIT, TIMER, TIMER, INIT))
     assert all(state.startswith("#state ") for state in states), states
@@ -117,7 +119,7 @@ def test_what_a_program_keeps_changes_its_digest(place):
 
 COPIES = {
     "string": ("a = b = str(10**9)", "b = str(10**9)", "a is b"),
-    "integer": ("a = b = int('1000')", "b = int('1000')", "a is b"),
+    "integer": ("a = b = int('100000')", "b = int('100000')", "a is b"),
     "float": ("a = b = float('1')", "b = float('1')", "a is not b"),
     "tuple": ("a = b = tuple('ab')", "b = tuple('ab')", "a is (b if line else None)"),
     "constant": ("a = (lambda: 'one')()", "a = ''.join(['o', 'ne'])", "a is (lambda: 'one')()"),
@@ -126,7 +128,6 @@ COPIES = {
 
 
 @pytest.mark.parametrize("kind", slow(COPIES, ("string",)))
-@needs_reading
 def test_an_equal_copy_changes_the_digest_of_a_program_that_compares_identities(kind):
     reset, step, test = COPIES[kind]
     states = read_states(in_loop(reset, f"is_same = {test}\n{step}"))
@@ -137,6 +138,7 @@ def test_an_equal_copy_changes_the_digest_of_a_program_that_compares_identities(
 COUNTING_LOOPS = {
     "enumerate": f"for _, line in enumerate(sys.stdin):\n    {ANSWER}",
     "outer loop": f"for _ in range(9):\n    input()\n    {ANSWER}",
+    "outer loop over a list": f"for _ in [0] * 9:\n    input()\n    {ANSWER}",
     "position": f"input()\n{ANSWER}\n" * 5,
     "recursion": f"def serve():\n    input()\n    {ANSWER}\n    serve()\nserve()",
     "operand": f"def serve(n):\n    input()\n    {ANSWER}\n[serve(0), serve(0), serve(0), serve(0), serve(0)]",
@@ -144,7 +146,6 @@ COUNTING_LOOPS = {
 
 
 @pytest.mark.parametrize("loop", slow(COUNTING_LOOPS, ("enumerate",)))
-@needs_reading
 def test_what_only_a_frame_keeps_changes_the_digest(loop):
     states = read_states(COUNTING_LOOPS[loop])
     assert all(state.startswith("#state ") for state in states) and len(set(states)) == 4, states
@@ -152,6 +153,7 @@ def test_what_only_a_frame_keeps_changes_the_digest(loop):
 
 USE = f"event = json.loads(line); kind = event['type']; {ANSWER}"
 ANNOTATED = "import argparse, logging, typing\nclass C:\n    def f(self): pass\nc: typing.Optional[C] = None"
+PURE_CALLS = "dataclasses.is_dataclass([].copy()); math.gcd(2, 3); any(each for each in line)"
 FORGETTING_LOOPS = {
     "for": f"for line in sys.stdin:\n    {USE}",
     "function": in_function(f"for line in sys.stdin:\n    {USE}\n    [kind for _ in event]"),
@@ -165,12 +167,12 @@ FORGETTING_LOOPS = {
     "method": f"class C:\n    def read(self): return input()\nread = C().read\nwhile line := read():\n    {USE}",
     "identity": f"NONE = object()\nfor line in sys.stdin:\n    line is NONE\n    {USE}",
     "annotations": f"{ANNOTATED}\nfor line in sys.stdin:\n    {USE}",
+    "pure library": f"import dataclasses, math\nfor line in sys.stdin:\n    {PURE_CALLS}\n    {USE}",
     "unused clock": f"import os, time\nDEBUG = os.environ.get('DEBUG')\nfor line in sys.stdin:\n    {USE}",
 }
 
 
 @pytest.mark.parametrize("loop", slow(FORGETTING_LOOPS, ("function",)))
-@needs_reading
 def test_the_last_input_is_no_part_of_the_state(loop):
     states = read_states(FORGETTING_LOOPS[loop], [INIT, TIMER] * 40)  # CPython rewrites code that runs often
     assert len(set(states)) == 1 and states[0].startswith("#state "), set(states)
@@ -187,6 +189,7 @@ RUN_NODE = "import runpy\nfor n in range(9):\n    runpy.run_path('node.py')"
 ABSTRACT = "import abc, collections.abc\nclass A(abc.ABC): pass\n"
 HOOKED = "import abc\nclass A(abc.ABC):\n    __subclasshook__ = classmethod(lambda cls, other: bool(line))"
 OVERLOADED = "import typing\ndef f(): pass"
+FRACTIONS = "import fractions, itertools\nc = itertools.count(fractions.Fraction(1, 2))"
 OPAQUE = {
     "abstract class": (in_loop("pass", "A.register(int)", ABSTRACT), "register"),
     "abstract class of the library": (in_loop("pass", "collections.abc.Sized.register(int)", ABSTRACT), "register"),
@@ -214,6 +217,7 @@ OPAQUE = {
     "array": (in_loop("pass", "a.append(0)", "import array\na = array.array('b')"), "array"),
     "context": (in_loop("pass", "v.set(1)", "import contextvars\nv = contextvars.ContextVar('v')"), "ContextVar"),
     "cycle": (in_loop("pass", "next(c)", "import itertools\nc = itertools.cycle('ab')"), "cycle"),
+    "count": (in_loop("pass", "next(c)", FRACTIONS), "a count"),
     "thread": (in_loop("pass", "pass", THREAD), "threads"),
     "globals": (in_loop("n = 0", "globals()['n'] += 1"), "globals"),
     "eval": (in_loop("n = 0", "exec('n += 1')"), "exec"),
@@ -239,11 +243,10 @@ OPAQUE = {
 
 
 @pytest.mark.parametrize("place", slow(OPAQUE, ("reduce", "environment", "patched library")))
-@needs_reading
 def test_what_cannot_be_read_gives_no_digest(place):
     source, reason = OPAQUE[place]
     Path("program.py").write_text(f"import json, sys\n{source}\n")
-    child = ChildProcess([PYTHON, "program.py"], 60, set(), "states")
+    child = ChildProcess([sys.executable, "program.py"], 60, set(), "states")
     with closing(child):
         child.request(INIT)
         answer = child.request(STATE_REQUEST).strip() or child.request(b"")  # the latter ends a begun line
@@ -251,7 +254,6 @@ def test_what_cannot_be_read_gives_no_digest(place):
 
 
 @pytest.mark.slow
-@needs_reading
 def test_an_interpreter_without_ctypes_gives_no_digest(monkeypatch):
     Path("missing").mkdir()
     Path("missing/_ctypes.py").write_text("raise ImportError")
@@ -259,13 +261,32 @@ def test_an_interpreter_without_ctypes_gives_no_digest(monkeypatch):
     assert read_states(in_loop("pass", "pass"), [INIT]) == ["#opaque runs on a Python without ctypes"]
 
 
-def test_only_known_versions_of_python_give_a_digest():
-    is_newer = subprocess.run([PYTHON, "-c", "import sys; sys.exit(sys.version_info >= (3, 14))"]).returncode == 1
-    (answer,) = read_states(in_loop("pass", "pass"), [INIT])
-    if is_newer:
-        assert answer == "#opaque does not run on a standard 64-bit CPython 3.11 to 3.13"
-    else:
-        assert answer.startswith("#state ")
+NEW_OPAQUE = {
+    "lazy import": (in_loop("pass", "helper.bump()", "lazy import helper"), "lazy_import"),
+    "deferred annotation": (in_loop("n = 0", "n = f.__annotate__(1)['x']", "def f(x: [n]): pass"), "__annotate__"),
+}
+
+
+@pytest.mark.parametrize("place", NEW_OPAQUE)
+def test_what_only_a_new_python_can_hide_gives_no_digest(place):
+    source, reason = NEW_OPAQUE[place]
+    (answer,) = read_states(source, [INIT])
+    assert answer.startswith("#opaque ") and reason in answer, answer
+
+
+@pytest.mark.external
+@pytest.mark.skipif(not shutil.which("micromamba"), reason="needs micromamba, which installs other Pythons")
+@pytest.mark.parametrize("version", ["3.11", "3.12", "3.13", "3.14"])
+def test_the_state_is_read_on_an_older_python(version, tmp_path):
+    python = install_python(version, tmp_path / "other")
+    for place, source in SEEN.items():
+        states = read_states(source, (INIT, TIMER, TIMER, INIT, TIMER, TIMER, INIT), python)
+        assert states[3].startswith("#state ") and len(set(states[3:6])) == 3 and states[3] == states[6], place
+    for loop, source in COUNTING_LOOPS.items():
+        assert len(set(read_states(source, python=python))) == 4, loop
+    for loop, source in FORGETTING_LOOPS.items():
+        (state,) = set(read_states(source, [INIT, TIMER] * 40, python))
+        assert state.startswith("#state "), loop
 
 
 ECHO = {"processes": 2, "sends": 1, "self": "network", "property": ["Agreement", "Delivery", "Integrity"]}
@@ -284,10 +305,9 @@ def check_echo(monkeypatch, *changes, **options):
     monkeypatch.setattr(guess_testing, "TOO_MANY_SEQUENCES", 0)
     monkeypatch.setattr(guess_testing, "sample_chunks", lambda *_, count: iter(()))
     copy_example("majority_echo.py", *changes)
-    return check(program=f"{shlex.quote(PYTHON)} majority_echo.py loop acks", **ECHO, **options).result
+    return check(program=f"{shlex.quote(sys.executable)} majority_echo.py loop acks", **ECHO, **options).result
 
 
-@needs_reading
 def test_the_verdict_says_that_it_rests_on_the_reading(monkeypatch):
     result = check_echo(monkeypatch)
     assert result.verdict == "holds" and "precede read the program's variables" in " ".join(result.notes)
@@ -340,7 +360,7 @@ def test_a_wrong_program_with_hidden_state_is_refuted(monkeypatch, place):
     bug = BUG.format(reset=reset, mark=mark, is_marked=is_marked)
     changes = ("options = ", before + "options = "), ("    answer = {", bug + "    answer = {")
     copy_example("majority_echo.py", *changes)
-    result = check(program=f"{shlex.quote(PYTHON)} majority_echo.py loop acks", **ECHO).result
+    result = check(program=f"{shlex.quote(sys.executable)} majority_echo.py loop acks", **ECHO).result
     assert [p.name for p in result.properties if p.verdict == "violated"] == ["Integrity"]
 
 
@@ -380,7 +400,6 @@ def test_a_program_in_node_is_never_read(monkeypatch, is_wrong, verdict):
 
 
 @pytest.mark.parametrize("place", slow(HIDING_PLACES, ("global",)))
-@needs_reading
 def test_a_bug_in_one_order_of_late_acknowledgements_is_found_or_left_open(monkeypatch, place):
     before, acks = HIDING_PLACES[place]
     bug = (
@@ -396,12 +415,11 @@ def test_a_bug_in_one_order_of_late_acknowledgements_is_found_or_left_open(monke
 
 
 @pytest.mark.slow
-@needs_reading
 def test_a_program_that_cannot_be_read_is_still_tested_on_each_sequence(monkeypatch):
     monkeypatch.setattr(driver, "INITIAL_SEARCH_STATES", 20)
     monkeypatch.setattr(guess_testing, "READ_SEQUENCES", 0)
     copy_example("majority_echo.py", ("    answer = {", "    globals()\n    answer = {"))
-    result = check(program=f"{shlex.quote(PYTHON)} majority_echo.py loop acks", **ECHO).result
+    result = check(program=f"{shlex.quote(sys.executable)} majority_echo.py loop acks", **ECHO).result
     assert result.verdict == "holds" and "which uses globals" in " ".join(result.notes)
 
 
@@ -411,5 +429,5 @@ def test_a_crash_of_the_reading_leaves_the_program_a_black_box(monkeypatch):
     monkeypatch.setattr(guess_testing, "READ_SEQUENCES", 0)
     crash = "import os\nif m := sys.modules.get('precede_memory'):\n    m.read_entries = lambda *_: os._exit(139)\n"
     copy_example("majority_echo.py", ("options = ", crash + "options = "))
-    result = check(program=f"{shlex.quote(PYTHON)} majority_echo.py loop acks", **ECHO).result
+    result = check(program=f"{shlex.quote(sys.executable)} majority_echo.py loop acks", **ECHO).result
     assert result.verdict == "holds" and "could not read the state" in " ".join(result.notes)

@@ -15,6 +15,7 @@ from precede.checker.runtime.algorithms import load_model
 from precede.checker.runtime.model_code import ModelCode
 from precede.models import ks
 from precede.models.wrapped import WRAPPERS, wrapped
+from tests.common.support.other_pythons import install_python
 
 ROOT = Path(__file__).parents[2]
 MODELS = ROOT / "tests" / "cases" / "runtime" / "portable_models.py"
@@ -90,9 +91,7 @@ def test_released_data_is_read_and_reformatting_changes_nothing(run_reporter):
 @pytest.mark.skipif(not shutil.which("micromamba"), reason="needs micromamba, which installs other Pythons")
 @pytest.mark.parametrize("version", ["3.14"])
 def test_another_python_has_the_same_digests_and_reads_the_same_states(version, run_reporter, tmp_path):
-    create = ["micromamba", "create", "--yes", "--override-channels", "--channel", "conda-forge"]
-    subprocess.run([*create, "--prefix", tmp_path / "other", f"python={version}"], check=True)
-    python = tmp_path / "other" / "bin" / "python"
+    python = install_python(version, tmp_path / "other")
     there = run_reporter(RELEASED["states"], python)
     assert there["digests"] == DIGESTS
     assert there["defaults"]["WithLambdas"] == DEFAULTS["WithLambdas"]

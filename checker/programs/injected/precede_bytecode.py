@@ -116,17 +116,20 @@ def _may_compare_identities(code: CodeType) -> bool:
     for operand, each in zip(instructions, instructions[1:]):  # noqa: B905, RUF007 (older Pythons)
         is_singleton = operand.opname == "LOAD_CONST" and (operand.argval is None or type(operand.argval) is bool)
         is_class = operand.opname == "LOAD_ATTR" and operand.argval == "__class__"  # as in a dataclass's `__eq__`
-        if each.opname == "IS_OP" and (each.is_jump_target or not (is_singleton or is_class)):
+        is_common = operand.opname == "LOAD_COMMON_CONSTANT"  # of each, such as None and `any`, there is one object
+        if each.opname == "IS_OP" and (each.is_jump_target or not (is_singleton or is_class or is_common)):
             return True
     return any(_may_compare_identities(each) for each in code.co_consts if isinstance(each, CodeType))
 
 
 def _list_constants(constants: tuple) -> list:
-    """Return the strings, numbers and tuples among some constants, and those inside their code and frozen sets."""
+    """Return the strings, numbers and tuples among some constants, also in their code, frozen sets and slices."""
     found = []
     for each in constants:
         if isinstance(each, (CodeType, frozenset)):
             found += _list_constants(each.co_consts if isinstance(each, CodeType) else tuple(each))
+        elif type(each) is slice:
+            found += _list_constants((each.start, each.stop, each.step))
         elif type(each) in (str, bytes, int, float, tuple):
             found.append(each)
     return found

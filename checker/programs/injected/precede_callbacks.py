@@ -24,7 +24,7 @@ import precede_virtual as virtual
 from precede_bytecode import Opaque, analyse
 from precede_library import PURE_MODULES, find_library
 
-REGISTRIES = {"copyreg", "gc", "warnings", "weakref"}
+REGISTRIES = {"_py_warnings", "copyreg", "gc", "warnings", "weakref"}
 """The modules that call what the program has registered with them, even if it never names them again."""
 _NOT_FOLLOWED = ModuleType, FrameType, type(lru_cache(len))  # the caches of `typing` hold the program's classes
 

@@ -5,6 +5,7 @@ Each reader calls the method of the native type itself, since a subclass of the 
 
 from __future__ import annotations
 
+import gc
 import re
 import types
 from collections import OrderedDict, defaultdict, deque, namedtuple
@@ -44,8 +45,15 @@ def _read_float(value: float) -> list:
     return [float.hex(value)]
 
 
+def _read_count(value: count) -> list:
+    """Only its text shows the next number and the step. That of other kinds of number may hide something."""
+    if any(type(each) not in (int, float) for each in gc.get_referents(value) if each is not type(value)):
+        raise Opaque("keeps a count of neither integers nor floats")
+    return [count.__repr__(value)]
+
+
 _REDUCIBLE = (
-    count, enumerate, filter, map, range, CallableIterator, type(iter([])), type(iter(())), type(iter(range(0))),
+    enumerate, filter, map, range, CallableIterator, type(iter([])), type(iter(())), type(iter(range(0))),
     type(namedtuple("Pair", "first").first),
 )  # fmt: skip
 """The native types whose whole state is in the result of `__reduce__`."""
@@ -55,6 +63,7 @@ READERS = {
     int: lambda value: [int.__repr__(value)],
     str: lambda value: [str.__repr__(value)],
     float: _read_float,
+    count: _read_count,
     bytearray: lambda value: [bytearray.hex(value)],
     list: list.copy,
     tuple: lambda value: [*tuple.__iter__(value)],

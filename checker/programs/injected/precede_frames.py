@@ -16,6 +16,8 @@ from precede_library import find_library
 
 _CALLS = {"PRECALL": 2, "CALL": 2, "CALL_KW": 3}
 """For each instruction that calls: the number of its operands that are no arguments."""
+_LOOP_ITERATOR = -2 if sys.version_info >= (3, 15) else -1
+"""Where a `for` loop has its iterator on the stack. Since 3.15, an entry for an index lies above it."""
 _CO_OPTIMIZED = 1
 """The flag of the code of a function."""
 
@@ -30,7 +32,7 @@ def list_waiting_entries(frame: types.FrameType, position: Position, inner: type
     """
     entries = memory.read_entries(frame, len(analyse(frame.f_code).variables) + position.depth)
     instruction = position.instruction
-    if instruction.opname == "FOR_ITER" and _waits_in_iterator(memory.object_at(entries[-1]), inner):
+    if instruction.opname == "FOR_ITER" and _waits_in_iterator(memory.object_at(entries[_LOOP_ITERATOR]), inner):
         return entries
     if instruction.opname in _CALLS:
         first = len(entries) - instruction.arg - _CALLS[instruction.opname]
@@ -60,7 +62,7 @@ def _waits_in_iterator(iterator, inner: types.FrameType | None) -> bool:
         return inner is not None and iterator.gi_frame is inner
     if cls not in (enumerate, filter, map, CallableIterator):
         return inner is None and id(iterator) in standard_streams
-    _, arguments = iterator.__reduce__()
+    arguments = iterator.__reduce__()[1]
     if cls is CallableIterator:
         return inner is None and _reads_line(arguments[0], [])
     return len(arguments) == 2 and _waits_in_iterator(arguments[0 if cls is enumerate else 1], inner)

@@ -9,9 +9,9 @@ import precede_virtual as virtual
 from precede_bytecode import Opaque
 
 PURE_MODULES = {
-    "__future__", "_bisect", "_collections", "_collections_abc", "_functools", "_heapq", "_json", "_operator",
-    "abc", "bisect", "builtins", "collections", "copy", "dataclasses", "enum", "functools", "heapq", "itertools",
-    "json", "math", "operator", "re", "reprlib", "string", "types", "typing",
+    "__future__", "_bisect", "_collections", "_collections_abc", "_functools", "_heapq", "_json", "_math_integer",
+    "_operator", "abc", "bisect", "builtins", "collections", "copy", "dataclasses", "enum", "functools", "heapq",
+    "itertools", "json", "math", "operator", "re", "reprlib", "string", "types", "typing",
 }  # fmt: skip
 """The modules that are trusted to keep no state that shows in their results."""
 IMMUTABLE_TYPE = 1 << 8

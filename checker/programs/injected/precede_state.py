@@ -28,18 +28,20 @@ from precede_frames import list_frames, list_waiting_entries, standard_streams
 from precede_library import IMMUTABLE_TYPE, PURE_MODULES, find_library, find_library_of_class, require_pure
 
 IMPURE_BUILTINS = {
-    "__import__", "breakpoint", "compile", "dir", "eval", "exec", "globals", "id", "locals", "open", "vars",
+    "__import__", "__lazy_import__", "breakpoint", "compile", "dir", "eval", "exec", "globals", "id", "locals", "open",
+    "vars",
 }  # fmt: skip
 IMPURE_FUNCTIONS = {
-    ("abc", "register"), ("dataclasses", "fields"), ("typing", "get_overloads"), ("typing", "get_type_hints"),
+    ("abc", "register"), ("dataclasses", "fields"), ("typing", "evaluate_forward_ref"), ("typing", "get_overloads"),
+    ("typing", "get_type_hints"),
 }  # fmt: skip
 """The functions of these modules that change, return or evaluate something that is not read."""
 CLASS_METADATA = {
-    "__annotations__", "__dataclass_fields__", "__dataclass_params__", "__dict__", "__orig_bases__", "__parameters__",
-    "__slotnames__", "__weakref__", "_abc_impl",
+    "__annotate_func__", "__annotations__", "__annotations_cache__", "__dataclass_fields__", "__dataclass_params__",
+    "__dict__", "__orig_bases__", "__parameters__", "__slotnames__", "__weakref__", "_abc_impl",
 }  # fmt: skip
 """The attributes of a class that are not read."""
-MODULE_METADATA = {"__annotations__", "__builtins__", "__loader__", "__spec__"}
+MODULE_METADATA = {"__annotate__", "__annotations__", "__builtins__", "__loader__", "__spec__"}
 REFLECTION = CLASS_METADATA | MODULE_METADATA | {
     "__alloc__", "__code__", "__getattribute__", "__globals__", "__self__", "__sizeof__", "__subclasses__",
     "__traceback__", "ag_frame", "cr_frame", "gi_frame",
@@ -51,6 +53,7 @@ STREAM_ATTRIBUTES = {"buffer", "encoding", "errors", "flush", "mode", "name", "r
 _ATOMS = {type(None), bool, int, str, bytes, type(...), type(NotImplemented)}
 _IMMUTABLES = {int, float, str, bytes, tuple}
 """The types of which only `is` can tell two equal objects apart."""
+_LAZY_IMPORT = getattr(types, "LazyImportType", None)
 _UNSET, _REFUSED = object(), object()
 """In place of a value: there is none; the program must not use this attribute of a standard stream."""
 
@@ -146,10 +149,13 @@ class _Reader:
         """Read the attributes of the library's modules and classes whose names the program's code has."""
         for number, (namespace, done) in enumerate(self._namespaces):
             for name in sorted(self._attributes.intersection(namespace) - done):
-                if namespace[name] is _REFUSED:
+                value = namespace[name]
+                if value is _REFUSED:
                     raise Opaque(f"may use {name} of a standard stream")
+                if type(value) is _LAZY_IMPORT:  # such as `dataclasses.copy`, for a program that copies a list
+                    value = value.resolve()
                 done.add(name)
-                self._read_all("attribute", (number, name, namespace[name]))
+                self._read_all("attribute", (number, name, value))
 
     def _read_all(self, kind: str, values) -> None:
         tokens = self.tokens

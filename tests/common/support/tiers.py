@@ -45,7 +45,6 @@ ALLOWED_SKIPS = (
     "no network namespaces can be made here",
     "this TLC has no POSTCONDITION",
     "has no wheel for this Python",
-    "the memory of this Python cannot be read",
 )
 """The reasons for which CI may skip a test. None is the absence of TLC, Z3, cvc5, SPIN, Node, Redis or the browser."""
 
