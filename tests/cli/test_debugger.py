@@ -91,11 +91,18 @@ def test_pdb_stops_once_at_the_first_line_of_the_failing_step():
     assert done.returncode == 75 and 'File "leader.py", line 37, in signal' in done.stdout
 
 
-@pytest.mark.parametrize("commands", ["q\n", ""], ids=["quit", "end of input"])
+@pytest.mark.parametrize("commands", ["q\n", "", "restart\nq\n"], ids=["quit", "end of input", "restart"])
 def test_pdb_can_be_left(commands):
     done = debug([*LEADER, "--step", "1"], commands)
     assert done.returncode == 0 and "leader.py(21)send()" in done.stdout
     assert done.stdout.endswith("you have left the debugger\n") and "Traceback" not in done.stderr
+
+
+@pytest.mark.parametrize("command", ["n", "s", "r"])
+def test_stepping_past_the_return_ends_the_command(command):
+    done = debug([*LEADER, "--step", "1"], f"{command}\n" * 300)
+    assert done.returncode == 0 and done.stdout.endswith("the call has returned\n")
+    assert not re.search(r"^> .*checker.core", done.stdout, re.MULTILINE)
 
 
 def test_time_in_the_debugger_does_not_count_but_an_endless_loop_does():

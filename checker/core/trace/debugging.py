@@ -13,6 +13,7 @@ import sys
 from bdb import Bdb, BdbQuit
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from pdb import Pdb
 from types import CodeType, FrameType, FunctionType
 from typing import Any, NoReturn
 
@@ -152,11 +153,19 @@ def _end_session(frame: FrameType | None) -> NoReturn:
     raise Stop
 
 
-def _start_pdb() -> None:
-    """Stop in the caller. The pdb of `breakpoint()` would quit by `sys.exit(1)`, which looks like the model's fault."""
-    from pdb import Pdb
+class _CallDebugger(Pdb):
+    """A pdb for one call. That of `breakpoint()` quits by `sys.exit(1)`, which would look like the model's fault."""
 
-    Pdb(colorize=True).set_trace(sys._getframe(1))
+    def do_run(self, arg: str) -> None:
+        """Refuse to restart. The exception by which pdb does it would also be blamed on the model."""
+        self.error("only a new command can start again")
+
+    do_restart = do_run
+
+
+def _start_pdb() -> None:
+    """Stop in the caller, and never in the checker."""
+    _CallDebugger(skip=["precede.checker.*", "contextlib"], colorize=True).set_trace(sys._getframe(1))
 
 
 @contextmanager
