@@ -69,6 +69,7 @@ SEEN = {
     "attribute of a list": in_loop("c = C(); c.n = 0", "c.n += 1", "class C(list): pass"),
     "dataclass": in_loop("c = C()", "c.items.append(0)", DATACLASS),
     "named tuple": in_loop("c = C(0)", "c = C(c.n + 1)", "import collections\nC = collections.namedtuple('C', 'n')"),
+    "typed dict": in_loop("c = C(n=0)", "c['n'] += 1", "import typing\nclass C(typing.TypedDict):\n    n: int"),
     "enum": in_loop("c = C.A", "c = C(c.value + 1)", "import enum\nC = enum.Enum('C', 'A B D')"),
     "counter": in_loop("c = collections.Counter()", "c.update('a')", "import collections"),
     "deque": in_loop("c = collections.deque([0, 1, 2])", "c.rotate()", "import collections"),
@@ -261,9 +262,18 @@ def test_an_interpreter_without_ctypes_gives_no_digest(monkeypatch):
     assert read_states(in_loop("pass", "pass"), [INIT]) == ["#opaque runs on a Python without ctypes"]
 
 
+DEFERRED = "import dataclasses, functools\nclass C:\n    a: n\ndef f(x: n): pass"
+FREEZING = f"{DEFERRED}\nfreeze = dataclasses.dataclass(frozen=True)"
 NEW_OPAQUE = {
     "lazy import": (in_loop("pass", "helper.bump()", "lazy import helper"), "lazy_import"),
     "deferred annotation": (in_loop("n = 0", "n = f.__annotate__(1)['x']", "def f(x: [n]): pass"), "__annotate__"),
+    "late dataclass": (in_loop("n = 0", "dataclasses.dataclass(C)", DEFERRED), "dataclasses.dataclass"),
+    "late decorator": (
+        in_loop("n = 0", "freeze(C)", FREEZING),
+        "wrap",
+    ),
+    "late dispatch": (in_loop("n = 0", "functools.singledispatch(len).register(f)", DEFERRED), "singledispatch"),
+    "late method": (in_loop("n = 0", "functools.singledispatchmethod(len).register(f)", DEFERRED), "register"),
 }
 
 
@@ -272,6 +282,11 @@ def test_what_only_a_new_python_can_hide_gives_no_digest(place):
     source, reason = NEW_OPAQUE[place]
     (answer,) = read_states(source, [INIT])
     assert answer.startswith("#opaque ") and reason in answer, answer
+
+
+def test_what_a_frozen_dict_holds_changes_the_digest():
+    states = read_states(in_loop("d = frozendict(items=[])", "d['items'].append(0)"))
+    assert states[0].startswith("#state ") and len(set(states)) == 3 and states[0] == states[3], states
 
 
 @pytest.mark.external

@@ -5,8 +5,10 @@ Each reader calls the method of the native type itself, since a subclass of the 
 
 from __future__ import annotations
 
+import builtins
 import gc
 import re
+import sys
 import types
 from collections import OrderedDict, defaultdict, deque, namedtuple
 from functools import partial
@@ -84,6 +86,9 @@ READERS = {
     **{base: lambda value, base=base: base.__reduce__(value)[1:] for base in _REDUCIBLE},
 }
 """For each native type that can be read: a function that lists the contents of an object, and runs no other code."""
+if sys.version_info >= (3, 15):
+    READERS[builtins.frozendict] = lambda value: [*chain.from_iterable(builtins.frozendict.items(value))]
+    READERS[builtins.sentinel] = lambda value: [value.__name__, value.__module__, repr(value)]
 CONTAINERS = {list, dict, set, frozenset, deque, defaultdict, types.CellType}
 """The most common of these. Their own instances have no attributes."""
 

@@ -32,10 +32,11 @@ IMPURE_BUILTINS = {
     "vars",
 }  # fmt: skip
 IMPURE_FUNCTIONS = {
-    ("abc", "register"), ("dataclasses", "fields"), ("typing", "evaluate_forward_ref"), ("typing", "get_overloads"),
-    ("typing", "get_type_hints"),
+    ("abc", "register"), ("dataclasses", "dataclass"), ("dataclasses", "fields"), ("dataclasses", "wrap"),
+    ("functools", "register"), ("functools", "singledispatch"), ("typing", "evaluate_forward_ref"),
+    ("typing", "get_overloads"), ("typing", "get_type_hints"),
 }  # fmt: skip
-"""The functions of these modules that change, return or evaluate something that is not read."""
+"""The functions of these modules that change, return or evaluate something that is not read, such as an annotation."""
 CLASS_METADATA = {
     "__annotate_func__", "__annotations__", "__annotations_cache__", "__dataclass_fields__", "__dataclass_params__",
     "__dict__", "__orig_bases__", "__parameters__", "__slotnames__", "__weakref__", "_abc_impl",
