@@ -57,7 +57,6 @@ def in_folder_of_cases(tmp_path, monkeypatch, own_imports):
     shutil.copytree(CASES, tmp_path, dirs_exist_ok=True)
     monkeypatch.chdir(tmp_path)
     sys.path.insert(0, str(tmp_path))
-    monkeypatch.delitem(sys.modules, "rules", raising=False)  # the node of an earlier test keeps its modules
 
 
 @pytest.mark.slow

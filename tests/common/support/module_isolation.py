@@ -1,4 +1,4 @@
-"""A pytest plugin that keeps a test file out of `sys.modules` except while its own tests run.
+"""A pytest plugin that keeps a test file, and what it writes, out of `sys.modules` except while its own tests run.
 
 For precede, each test file is a module of the user, which every job on a named file examines for edits. With all of
 them imported, that would take longer than most tests.
@@ -32,3 +32,14 @@ def imported_test_module(request: pytest.FixtureRequest) -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patches:
         patches.setitem(sys.modules, request.module.__name__, request.module)
         yield
+
+
+@pytest.fixture(autouse=True, scope="module")
+def temporary_modules(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Forget the modules that a file's tests wrote and imported. A node keeps its own, and later tests reuse names."""
+    known = set(sys.modules)
+    yield
+    for name in sys.modules.keys() - known:
+        file = getattr(sys.modules[name], "__dict__", {}).get("__file__")
+        if isinstance(file, str) and Path(file).is_relative_to(tmp_path_factory.getbasetemp()):
+            del sys.modules[name]
