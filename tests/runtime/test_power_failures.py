@@ -126,6 +126,8 @@ class TestByDefault:
             async with ports.node(2) as two:
                 await asyncio.gather(*(two.send(b"") for _ in range(200)))
                 await two.flush()
+            await wait_until(lambda: one.status().peers[2].state == "connecting")
+            await one.send(b"")  # it waits for a sync of the peer's last frames, which must not be counted
             deliveries, before = [await one.receive() for _ in range(200)], disk.syncs
             await asyncio.gather(*map(one.confirm, deliveries), *(one.send(b"") for _ in range(200)))
             assert disk.syncs - before == 1 and one.status().unconfirmed == 0
