@@ -45,7 +45,7 @@ CHECKPOINT_BYTES = 4 << 20
 _locked_files: set[tuple[int, int]] = set()
 """The device and inode of the files that the nodes of this process use."""
 _WRITE_VERSION_OFFSET, _ROLLBACK_JOURNAL_VERSION = 18, b"\x01"
-_APPLICATION_ID_OFFSET, _STAMP_OFFSET = 68, 72
+_APPLICATION_ID_OFFSET, _STAMP_OFFSET, _STAMP_TIME_OFFSET = 68, 72, 84
 _STAMP = struct.Struct(">QIQ")
 """In the 20 bytes that SQLite reserves: the number of writes, a checksum of the machine's boot and the WAL's inode, and
 the WAL's `st_ctime_ns`. The time is 0 during a write, and the last two are 0 with `fsync`."""
@@ -113,6 +113,7 @@ class Checkpointer:
     def record_complete(self) -> None:
         """Say that no write will follow in this WAL. Whoever finds this page also finds all before it."""
         if read_application_id(self._database) == UNSYNCED:
+            self._write_header(_STAMP_TIME_OFFSET, bytes(8))  # this is a write too, which a kill may interrupt
             self._set_application_id(APPLICATION_ID)
 
     def prepare_write(self, writes: int) -> None:

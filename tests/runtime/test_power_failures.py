@@ -206,6 +206,21 @@ os._exit(0)
 """
 
 
+KILLED_IN_COMPLETION = """
+import os, sys, time
+from precede.checker.runtime import storage, wal
+def begin_frame(self, application_id):
+    time.sleep(0.02)  # a tick of the file system's clock
+    with open(f"{sys.argv[1]}-wal", "ab") as file:
+        file.write(bytes(24))
+    os._exit(9)
+store = storage.Storage(sys.argv[1], False)
+store.commit({"key": b"1"})
+wal.CHECKPOINT_BYTES, wal.Checkpointer._set_application_id = 0, begin_frame
+store.close() if sys.argv[2] == "close" else store.commit({"key": b"2"})
+"""
+
+
 def start_writer(path, checkpoint_bytes, writes):
     command = [sys.executable, "-c", KILLED, path, str(checkpoint_bytes), str(writes)]
     return subprocess.Popen(command, stdout=subprocess.PIPE)
@@ -218,6 +233,12 @@ def may_lack_commits(path, fsync=False):
 
 @needs_posix
 class TestWithoutFsync:
+    @pytest.mark.parametrize("cause", ["checkpoint", "close"])
+    def test_a_kill_within_the_last_frame_of_a_wal_leaves_no_doubt(self, cause, tmp_path):
+        path = tmp_path / "1.db"
+        assert subprocess.run([sys.executable, "-c", KILLED_IN_COMPLETION, path, cause]).returncode == 9
+        assert not may_lack_commits(path)
+
     @pytest.mark.slow
     def test_a_kill_at_any_moment_leaves_no_doubt(self, tmp_path):
         draw, path = random.Random(1), tmp_path / "1.db"
