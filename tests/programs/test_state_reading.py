@@ -32,6 +32,15 @@ def read_states(source, inputs=(INIT, TIMER, TIMER, INIT), python=sys.executable
         return [child.request(line) and child.request(STATE_REQUEST).decode() for line in inputs]
 
 
+def read_refusal(source, python=sys.executable):
+    """Return what the injected code says after the first input, also if the program has begun another line."""
+    Path("program.py").write_text(f"import json, sys\n{source}\n")
+    child = ChildProcess([str(python), "program.py"], 60, set(), "states")
+    with closing(child):
+        child.request(INIT)
+        return (child.request(STATE_REQUEST).strip() or child.request(b"")).decode()
+
+
 def in_loop(reset, step, before=""):
     """Return a program that runs `reset` on init, and `step` on any other input."""
     body = f'if json.loads(line)["type"] == "init":\n{indent(reset, "    ")}\nelse:\n{indent(step, "    ")}\n{ANSWER}'
@@ -246,12 +255,14 @@ OPAQUE = {
 @pytest.mark.parametrize("place", slow(OPAQUE, ("reduce", "environment", "patched library")))
 def test_what_cannot_be_read_gives_no_digest(place):
     source, reason = OPAQUE[place]
-    Path("program.py").write_text(f"import json, sys\n{source}\n")
-    child = ChildProcess([sys.executable, "program.py"], 60, set(), "states")
-    with closing(child):
-        child.request(INIT)
-        answer = child.request(STATE_REQUEST).strip() or child.request(b"")  # the latter ends a begun line
-    assert answer.startswith(b"#opaque ") and reason in answer.decode(), answer
+    answer = read_refusal(source)
+    assert answer.startswith("#opaque ") and reason in answer, answer
+
+
+def test_an_interpreter_with_the_jit_compiler_gives_no_digest(monkeypatch):
+    monkeypatch.setenv("PYTHON_JIT", "1")
+    (answer,) = read_states(in_loop("pass", "pass"), [INIT])
+    assert answer.startswith("#opaque runs on a Python whose JIT" if sys._jit.is_available() else "#state ")
 
 
 @pytest.mark.slow
@@ -298,7 +309,14 @@ def test_the_state_is_read_on_an_older_python(version, tmp_path):
         states = read_states(source, (INIT, TIMER, TIMER, INIT, TIMER, TIMER, INIT), python)
         assert states[3].startswith("#state ") and len(set(states[3:6])) == 3 and states[3] == states[6], place
     for loop, source in COUNTING_LOOPS.items():
-        assert len(set(read_states(source, python=python))) == 4, loop
+        states = read_states(source, python=python)
+        assert all(state.startswith("#state ") for state in states) and len(set(states)) == 4, loop
+    for kind, (reset, step, test) in COPIES.items():
+        states = read_states(in_loop(reset, f"is_same = {test}\n{step}"), python=python)
+        assert states[0] != states[1] == states[2] and states[0] == states[3], kind
+    for place, (source, reason) in OPAQUE.items():
+        answer = read_refusal(source, python)
+        assert answer.startswith("#opaque ") and reason in answer, place
     for loop, source in FORGETTING_LOOPS.items():
         (state,) = set(read_states(source, [INIT, TIMER] * 40, python))
         assert state.startswith("#state "), loop

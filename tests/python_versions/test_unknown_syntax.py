@@ -63,5 +63,5 @@ def test_a_known_node_in_a_new_form_is_unknown(value):
 def test_all_syntax_of_our_own_sources_is_known():
     for file in (ROOT / "checker").rglob("*.py"):
         for statement in ast.parse(file.read_bytes()).body:
-            if not isinstance(statement, ast.TypeAlias):  # no analysis reads a module's own `type` statements
-                assert not list(grammar.find_unknown_syntax(statement, statement)), file
+            expected = [statement] if isinstance(statement, ast.TypeAlias) else []  # no analysis reads a module's own
+            assert list(grammar.find_unknown_syntax(statement, statement)) == expected, file
