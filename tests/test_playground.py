@@ -11,6 +11,8 @@ import shlex
 import shutil
 import sys
 import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
@@ -181,6 +183,28 @@ def test_under_node_ks_gets_an_example_and_an_endless_loop_its_page(built):
     )
     assert example["code"] == 0 and "In this run a message has to wait" in example["page"]
     assert stopped["code"] == 75 and "HoldBack.receive does not return" in stopped["page"]
+
+
+def test_two_builds_at_once_fill_a_folder_once_and_both_see_it_whole(tmp_path, monkeypatch):
+    monkeypatch.setitem(BUILD["_refresh"].__globals__, "CACHE", tmp_path / "cache")
+    folder, fills, started = tmp_path / "cache/site", [], threading.Event()
+
+    def fill(target):
+        fills.append(target)
+        (target / "first").touch()
+        started.set()
+        time.sleep(0.05)
+        (target / "last").touch()
+
+    def build():
+        BUILD["_refresh"](folder, [], fill)
+        return sorted(path.name for path in folder.iterdir())
+
+    with ThreadPoolExecutor() as pool:
+        other = pool.submit(build)
+        assert started.wait(30)
+        assert build() == other.result() == ["first", "last"]
+    assert fills == [folder]
 
 
 @pytest.mark.external

@@ -15,9 +15,10 @@ import re
 import shutil
 import subprocess
 import sys
+import time
 import zipfile
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import asdict
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
@@ -26,6 +27,7 @@ from typing import Any
 
 from precede.checker.output.course.exercises import read_exercises
 from precede.checker.output.viewer.html_builder import bundle_script, csp_hash, read_asset, render_index_page
+from precede.checker.support.portable import lock_file
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -33,6 +35,7 @@ CACHE = ROOT / "build/playground"
 DOWNLOADS = CACHE / "downloads"
 PYODIDE = DOWNLOADS / "node_modules/pyodide"
 PINS = ("package.json", "package-lock.json", "requirements.txt")
+LOCK_POLL_SECONDS = 0.05
 
 PACKAGES = {"checker/entrance": "precede", "docs/playground/precede_playground": "precede_playground"} | {
     name: f"precede/{name}" for name in ("checker", "models", "proofs", "tla")
@@ -84,13 +87,28 @@ def _refresh(folder: Path, inputs: Iterable[Path], fill: Callable[[Path], None])
     """Fill the folder anew, unless that was completed for the same inputs."""
     stamp = CACHE / f"{folder.name}.sha256"
     digest = hashlib.sha256(b"".join(path.name.encode() + path.read_bytes() for path in inputs)).hexdigest()
-    if folder.is_dir() and stamp.is_file() and stamp.read_text() == digest:
-        return
-    stamp.unlink(missing_ok=True)
-    shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir(parents=True)
-    fill(folder)
-    stamp.write_text(digest)
+    with _lock_folder(folder):
+        if folder.is_dir() and stamp.is_file() and stamp.read_text() == digest:
+            return
+        stamp.unlink(missing_ok=True)
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir(parents=True)
+        fill(folder)
+        stamp.write_text(digest)
+
+
+@contextmanager
+def _lock_folder(folder: Path) -> Iterator[None]:
+    """Wait until no other build fills the folder. The tests of the site and of the playground may run side by side."""
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with (CACHE / f"{folder.name}.lock").open("w") as lock:
+        while True:
+            try:
+                lock_file(lock.fileno())
+                break
+            except BlockingIOError:
+                time.sleep(LOCK_POLL_SECONDS)
+        yield
 
 
 def _run(program: str, *arguments: object, input: str = "") -> str:
