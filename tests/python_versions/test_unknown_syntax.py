@@ -63,5 +63,6 @@ def test_a_known_node_in_a_new_form_is_unknown(value):
 def test_all_syntax_of_our_own_sources_is_known():
     for file in (ROOT / "checker").rglob("*.py"):
         for statement in ast.parse(file.read_bytes()).body:
-            expected = [statement] if isinstance(statement, ast.TypeAlias) else []  # no analysis reads a module's own
+            # No analysis reads a module's own `type` statements.
+            expected = [statement] if isinstance(statement, ast.TypeAlias) else []
             assert list(grammar.find_unknown_syntax(statement, statement)) == expected, file
