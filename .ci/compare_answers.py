@@ -47,22 +47,9 @@ PROGRAMS = "tests/cases/promise"
 """The folder of the Python programs, `run_*.py`, and of their modules. They print no text for people."""
 EXACT_PARTS = {"/exit code", "/standard output", "/json"}
 """The parts of an answer that must stay as they are, except that a JSON document is compared by its fields."""
-LAST_RELEASE = "a2890072"
+LAST_RELEASE = "f0bdf146"
 """Its manual gives the names and the models to compare. When it changes, empty `INTENDED_BREAKS`."""
-INTENDED_BREAKS = {
-    "flags bounded": "it is `check --engine z3`",
-    "flags seek": "it is `check --search directed`",
-    "flags sizes": "it is `check --sizes`",
-    "flags growth": "it is `bench` with a range of sends",
-    "flags readings": "it is `claims --readings`",
-    "flags findings": "it is `claims --findings`",
-    "import precede.runtime /names/Core/old_peers": "peers of releases up to 0.9 are refused",
-    "check tests/cases/speed/deep.py:Right --sends 5 /exit code": "its buffer drops the 100th packet; samples find it",
-    **{
-        f"audit tests/data/logs/{name}.log --verbose /exit code": "no violation can show in vector clocks alone"
-        for name in ("clock-go", "clock-python", "json-event", "lab", "one-line")
-    },
-}
+INTENDED_BREAKS: dict[str, str] = {}
 """The commands, or single parts of their answers, that may break the promise, each with the reason."""
 
 SEARCHES = (

@@ -2,7 +2,7 @@
 
 import time
 
-VERSION = "0.16.0"
+VERSION = "0.17.0"
 """Raised whenever the meaning or content of a result changes, so that old results can be recognised."""
 
 TOOL = f"precede {VERSION}"
