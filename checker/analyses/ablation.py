@@ -38,9 +38,12 @@ from precede.checker.core.property_records import (
 )
 from precede.checker.core.property_records.record import Culprit, Kind
 from precede.checker.core.result import PropertyResult, Result
+from precede.checker.core.trace import Trace
 from precede.checker.imports.places import belongs_to_user
 from precede.checker.imports.records import find_home
 from precede.checker.imports.scope import enter_scope
+from precede.checker.search.beyond.outcome import update_result
+from precede.checker.search.beyond.sampling import sample_beyond
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.series import OnProgress
 from precede.checker.support.errors import ModelError, PropertyError, UsageError
@@ -68,8 +71,8 @@ class AblationResult:
     """How the model behaves without one step.
 
     `needed_for` lists the step's purposes: safety, liveness, minimality, running (the model fails without it), size
-    (packets grow without it), or names of other properties. It is empty if nothing breaks at this bound, and None if
-    unknown. `calls` and `size` describe the model without the step. `together_with` lists steps that do the same work
+    (packets grow without it), or names of other properties. It is empty if no run breaks, and None if unknown.
+    `calls` and `size` describe the model without the step. `together_with` lists steps that do the same work
     and must be removed too before all these effects show.
     """
 
@@ -86,6 +89,8 @@ class AblationResult:
     together_with: tuple[str, ...] = ()
     stopped: str | None = None
     """Why a search ended before the step's purposes were known."""
+    beyond: Trace | None = None
+    """The sampled run beyond the bound that shows a purpose, if one does."""
 
     def as_json(self, traces: dict[str, str]) -> dict[str, Any]:
         """Return one entry of the JSON document; `traces` has the files that were written, by property."""
@@ -121,8 +126,13 @@ class Ablation:
         properties: tuple[str | UserProperty, ...],
         limits: Limits,
         measures_sizes: bool = False,
+        on_text: Callable[[str], None] = lambda text: None,
     ) -> None:
-        self.calls, self.bounds, self.limits = calls, bounds, limits
+        self.calls, self.bounds, self.limits, self._on_text = calls, bounds, limits, on_text
+        self.sampled_lines: set[tuple[str, int]] = set()
+        """The files and lines that the unchanged model has run beyond the bound."""
+        self.process_counts: list[int] | None = None
+        """The numbers of processes that samples may have, besides that of the bound; None for any."""
         self.model: Model = calls.model
         cls = type(self.model)
         self._module = find_home(cls) or sys.modules[cls.__module__]
@@ -178,14 +188,18 @@ class Ablation:
             if interrupted:
                 yield AblationResult(step, needed_for=None, note="not explored: interrupted", complete=False)
                 continue
-            if baseline.complete and step.label in counts and not counts[step.label].fired:
+            is_unused = baseline.complete and step.label in counts and not counts[step.label].fired
+            if is_unused and not self._has_run_in_samples(step):
                 same = tuple(p for p in baseline.properties if p.name in map(property_name, self.checked))
-                note = "never executed, with these readings and at this bound"
+                note = "never executed with these readings, within the bound or in the samples"
                 yield AblationResult(step, (), properties=same, note=note, distinct_states=baseline.distinct_states)
                 continue
             found = self.ablate(step, on_progress)
             interrupted = is_interrupt(found.stopped)
             yield found
+
+    def _has_run_in_samples(self, step: LabelledStep) -> bool:
+        return any((self.file, statement.line) in self.sampled_lines for statement in step.statements)
 
     def ablate(self, step: LabelledStep, on_progress: Callable[[str, Progress], None] | None = None) -> AblationResult:
         """Check the model without this step. Call `run_baseline` first."""
@@ -198,7 +212,7 @@ class Ablation:
         left = f"left as it is, {obstacles}" if obstacles else ""
         try:
             calls = self._load_ablated(ablated.code)
-            result = self._explore(calls, show, self.limits)
+            result, beyond = self._add_samples(calls, self._explore(calls, show, self.limits), step.label)
         except ModelError as error:
             # A variable without a value is an artefact of the removal, and says nothing about the algorithm.
             if isinstance(error.__cause__, UnboundLocalError):
@@ -207,7 +221,22 @@ class Ablation:
             return AblationResult(step, (PURPOSE_RUNNING,), note=join_notes(str(error), left))
         except PropertyError as error:
             return AblationResult(step, needed_for=None, note=join_notes(str(error), left), complete=False)
-        return self._find_purposes(step, calls, result, left, show)
+        if beyond:
+            left = join_notes(f"shown only beyond the bound, with {beyond.describe_size()}", left)
+        return replace(self._find_purposes(step, calls, result, left, show), beyond=beyond)
+
+    def _add_samples(self, calls: ModelCalls, result: Result, label: str) -> tuple[Result, Trace | None]:
+        """Sample beyond the bound, unless the result shows that runs change. Raises the errors of the user's code."""
+        violated = {p.name for p in result.properties if p.verdict == Verdict.VIOLATED}
+        left = tuple(item for item in self.checked if property_name(item) not in violated)
+        changes_runs = any(PURPOSES.get(name) in RUN_CHANGING_PURPOSES for name in violated)
+        if changes_runs or not result.complete or any(p.empty for p in result.properties):
+            return result, None
+        problem = Problem(calls, self.bounds, left, limits=self.limits)
+        samples = sample_beyond(problem, lambda text: self._on_text(f"{label}: {text}"), processes=self.process_counts)
+        if samples.error:
+            raise samples.error
+        return update_result(result, samples), samples.violation
 
     def load_without(self, step: LabelledStep) -> ModelCalls:
         """Return the model without this step, as far as that can be removed. Raises ModelError."""
@@ -226,7 +255,7 @@ class Ablation:
         if why_empty and not purposes:  # without the step, the model no longer does its work
             return AblationResult(step, (PURPOSE_RUNNING,), result.properties, join_notes(why_empty, note), calls=calls)
         size, stopped = None, None
-        if any(p.verdict == Verdict.INCOMPLETE and not p.empty for p in result.properties):
+        if result.completed or any(p.verdict == Verdict.INCOMPLETE and not p.empty for p in result.properties):
             stopped = Stopped(f"incomplete: {result.stopped}", result.stop_reason or StopReason.OTHER)
         elif self.size is not None and RUN_CHANGING_PURPOSES.isdisjoint(purposes):
             size, stopped = self._measure_size(calls, on_progress)

@@ -20,11 +20,14 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.problem_options import add_implied_properties
 from precede.checker.core.trace import Trace, record_trace, write_trace
 from precede.checker.render.report import describe_bounds, fit_lines, format_readings, format_table
+from precede.checker.search.beyond.outcome import add_verdict
+from precede.checker.search.beyond.sampling import sample_beyond
 from precede.checker.search.outcome import CheckOutcome
 from precede.checker.search.vacuity_checks import add_sending_report
 from precede.checker.support.errors import ConfigurationError, ModelError
 from precede.checker.support.formats import ABLATION
 from precede.checker.support.progress import Progress, format_progress
+from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict
 from .ablation import Ablation, AblationResult, default_properties, is_unusable
 from .joint_ablation import add_joint_purposes
@@ -48,18 +51,19 @@ class AblationReport(MeasurementResult):
     """Runs the searches of `precede ablate`, each within `limits`, and holds their results.
 
     Without `keeps_properties`, the default properties of an ablation replace those of the problem, and packets are
-    measured too. Counterexamples are written into `trace_folder` as they are found.
+    measured too. Counterexamples are written into `trace_folder` as they are found. With `keeps_processes`, the samples
+    beyond the bound have the problem's processes.
     """
 
     def __init__(
         self, problem: Problem, keeps_properties: bool, limits: Limits, trace_folder: Path | None,
-        on_text: Callable[[str], None],
+        on_text: Callable[[str], None], keeps_processes: bool = False,
     ) -> None:  # fmt: skip
         def show(label: str, progress: Progress) -> None:
             on_text(f"{label}: {format_progress(progress)}")
 
         properties = problem.properties if keeps_properties else default_properties(problem.calls)
-        self.ablation = Ablation(problem.calls, problem.bounds, properties, limits, measures_sizes=not keeps_properties)
+        self.ablation = Ablation(problem.calls, problem.bounds, properties, limits, not keeps_properties, on_text)
         self.baseline = self.ablation.run_baseline(lambda progress: on_text(format_progress(progress)))
         problem = replace(problem, properties=properties)
         if not keeps_properties and self.baseline.verdict == Verdict.HOLDS:
@@ -67,6 +71,14 @@ class AblationReport(MeasurementResult):
             if with_senders.verdict == Verdict.VIOLATED:
                 self.baseline = with_senders
         self._check = CheckOutcome(problem, self.baseline, verbose=False)
+        if self.baseline.verdict == Verdict.HOLDS:
+            judged = problem if keeps_properties else add_implied_properties(problem)
+            samples = sample_beyond(judged, on_text, processes=[] if keeps_processes else None)
+            raise_if_interrupted(samples.stopped)
+            self._check = add_verdict(self._check, samples)
+            self.baseline = self._check.result
+            self.ablation.process_counts = samples.subject.process_counts
+            self.ablation.sampled_lines = samples.lines
         self.notes = [*problem.notes, *([NOTHING_REMOVED] if self.failure_codes else self._general_notes())]
         self.trace_files: dict[str, dict[str, str]] = {}
         """The files that were written, by the label of the step and by property."""
@@ -158,12 +170,14 @@ class AblationReport(MeasurementResult):
             if p.witness is None or removal.calls is None:
                 continue
             try:
-                trace = record_trace(removal.calls, self.ablation.bounds, p.witness.schedule, property=p.name,
-                                     witness=p.witness, source=f"precede ablate, {without}")  # fmt: skip
+                trace = removal.beyond if removal.beyond and removal.beyond.property_label == p.name else None
+                trace = trace or record_trace(
+                    removal.calls, self.ablation.bounds, p.witness.schedule, property=p.name, witness=p.witness
+                )
             except (ModelError, ConfigurationError) as error:
                 self.notes.append(f"{without}, {p.name}: no trace was written, since {error}")
                 continue
-            trace = replace(trace, removed_step=removal.step.label)
+            trace = replace(trace, source=f"precede ablate, {without}", removed_step=removal.step.label)
             names = (model, "without", removal.step.label, p.name)
             file = folder / ("-".join(re.sub(r"\W+", "-", name).strip("-") for name in names) + ".json")
             write_trace(replace(trace, title=f"{trace.title or trace.model}, {without}"), file)

@@ -22,12 +22,13 @@ from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.problem_options import AnyModel
 from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY, SEND_PROGRESS
 from precede.checker.core.result import Result
+from precede.checker.search.beyond.sampling import sample_beyond
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.vacuity_checks import add_sending_report
 from precede.checker.support.errors import ConfigurationError, EnvironmentProblem, ModelError, UsageError
 from precede.checker.support.files import read_bytes
 from precede.checker.support.formats import ASSUMPTIONS
-from precede.checker.support.progress import Progress
+from precede.checker.support.progress import Progress, format_progress
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict
 from precede.checker.support.version import TOOL
@@ -75,7 +76,7 @@ class Cell:
 
     `property` is the violated one; safety takes priority over Delivery. `trace_length` counts the steps of its
     counterexample, and `loop` says that this is an infinite run, not a stuck state. `note` names what else is violated
-    or undecided, or why there is no verdict.
+    or undecided, or why there is no verdict. `beyond` says that only a sampled run beyond the bound violates it.
     """
 
     model: str
@@ -86,12 +87,15 @@ class Cell:
     trace_length: int | None = None
     loop: bool = False
     note: str = ""
+    beyond: bool = False
 
     def format(self) -> str:
         """Format the cell for the printed table."""
         if self.property is None:
             return "n/a" if self.verdict == "not applicable" else self.verdict
-        return f"{ABBREVIATIONS[self.property]} {self.trace_length}{'*' if self.loop else ''}"
+        return (
+            f"{ABBREVIATIONS[self.property]} {self.trace_length}{'*' if self.loop else ''}{'+' if self.beyond else ''}"
+        )
 
     def as_json(self) -> dict[str, Any]:
         """Return the cell as a JSON object."""
@@ -190,26 +194,28 @@ def build_cell_bounds(model: Model, switch: str, sends: int | None = None) -> Bo
 
 
 def compute_cells(
-    spec: AnyModel, sends: int | None = None, on_progress: Callable[[str, Progress], None] | None = None
+    spec: AnyModel, sends: int | None = None, on_text: Callable[[str, str], None] = lambda where, text: None
 ) -> Iterator[Cell]:
     """Yield one model's cell for each switch. Raises KeyboardInterrupt on Ctrl-C, and the search's errors."""
     # Some built-in models are checked with a particular reading: an interpretation of an ambiguous step of the paper.
     reading = find_default_reading(spec, ())
     loaded = load_model(spec, [reading.value] if reading else [])
     for switch in SWITCHES:
-        show = partial(on_progress, f"{loaded.name} {switch}") if on_progress else lambda progress: None
+        show = partial(on_text, f"{loaded.name} {switch}")
         yield _compute_cell(loaded, switch, build_cell_bounds(loaded.model, switch, sends), show)
 
 
-def _compute_cell(loaded: LoadedModel, switch: str, bound: Bounds, on_progress: Callable[[Progress], None]) -> Cell:
+def _compute_cell(loaded: LoadedModel, switch: str, bound: Bounds, on_text: Callable[[str], None]) -> Cell:
     try:
-        result = _explore(loaded, bound, on_progress)
+        result = _explore(loaded, bound, on_text)
         # In a rendezvous a send and its receipt are one step, so a fault may find no packet to act on. If a search
         # without the fault has just as many transitions, "holds" would say nothing about it.
         if bound.channel == "rendezvous" and (bound.duplicates or bound.losses) and result.verdict == Verdict.HOLDS:
-            faultless = _explore(loaded, replace(bound, duplicates=0, losses=0), on_progress)
+            faultless = _explore(loaded, replace(bound, duplicates=0, losses=0), on_text)
             if faultless.transitions == result.transitions:
                 return Cell(loaded.name, switch, "not applicable", bound, note=NOTHING_IN_TRANSIT)
+        cell = result_to_cell(loaded.name, switch, result)
+        return _add_samples(cell, _pose(loaded, bound), on_text) if cell.verdict == Verdict.HOLDS else cell
     except UsageError as error:  # the model has no self-addressed messages, or none that its send can deliver
         if bound.self_addressed == "forbidden":  # the error has another cause
             raise
@@ -218,14 +224,34 @@ def _compute_cell(loaded: LoadedModel, switch: str, bound: Bounds, on_progress: 
         if not any(bound.faults):
             raise
         return Cell(loaded.name, switch, "incomplete", bound, note=f"the model failed: {error}")
-    return result_to_cell(loaded.name, switch, result)
 
 
-def _explore(loaded: LoadedModel, bound: Bounds, on_progress: Callable[[Progress], None]) -> Result:
+def _pose(loaded: LoadedModel, bound: Bounds) -> Problem:
+    problem = Problem(ModelCalls(loaded, bound), bound, PROPERTIES, search=STATE_SEARCH, limits=Limits(MAX_STATES))
+    return replace(problem, checks_senders=SEND_PROGRESS.name not in loaded.model.waives)
+
+
+def _add_samples(cell: Cell, problem: Problem, on_text: Callable[[str], None]) -> Cell:
+    """Let the samples of `precede check` decide a cell that holds within its bound. Raises the model's errors."""
+    samples = sample_beyond(problem, on_text)
+    raise_if_interrupted(samples.stopped)
+    if samples.error:
+        raise samples.error
+    if (trace := samples.violation) is None:
+        return replace(cell, verdict="incomplete", note=samples.stopped) if samples.stopped else cell
+    return replace(
+        cell, verdict="stuck" if samples.violated == DELIVERY.name else "violated", property=samples.violated,
+        trace_length=trace.count_steps(), loop=trace.loop is not None, note=f"with {trace.describe_size()}", beyond=True,
+    )  # fmt: skip
+
+
+def _explore(loaded: LoadedModel, bound: Bounds, on_text: Callable[[str], None]) -> Result:
     """Check one cell. Where all else holds, also check SendProgress, unless the model waives it."""
-    limits = Limits(states=MAX_STATES)
-    problem = Problem(ModelCalls(loaded, bound), bound, PROPERTIES, search=STATE_SEARCH, limits=limits)
-    problem = replace(problem, checks_senders=SEND_PROGRESS.name not in loaded.model.waives)
+
+    def on_progress(counts: Progress) -> None:
+        on_text(format_progress(counts))
+
+    problem = _pose(loaded, bound)
     result = model_check(problem, on_progress)
     if result.verdict == Verdict.HOLDS and problem.checks_senders:
         result = add_sending_report(problem, result, on_progress)

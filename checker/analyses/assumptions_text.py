@@ -12,11 +12,13 @@ COLUMN_TITLES = ("unordered", "fifo", "fifo-del", "self-net", "at-send", "dup", 
 
 LEGEND = (
     f"sends      the bound, with {PROCESSES} processes; 3/2 means 3 sends in the first columns, 2 in the others",
-    "holds         CausalOrder, Delivery, Integrity and, unless the model waives it, SendProgress, within the bound",
+    "holds         CausalOrder, Delivery, Integrity and, unless the model waives it, SendProgress, within the bound"
+    " and in the samples beyond it",
     "CO 4, int 4   violated: CausalOrder or Integrity, by a shortest run of 4 steps",
     "stuck 2       Delivery is violated, by a stuck state after 2 steps; stuck 7*: by a run of 7 steps that goes on for"
     " ever",
     "blocked 2     SendProgress is violated: after 2 steps, a sender is blocked for ever",
+    "CO 9+         violated only beyond the bound, by a sampled run of 9 steps (--json has its size)",
     "n/a           not applicable: the model or the system has no such runs (--json says why)",
     "incomplete    no violation within the limit on states, or the model failed (--json says which)",
     "unordered, fifo, fifo-del(ivery) replace the channel; the other columns have the one that the model is made for",

@@ -6,7 +6,8 @@ which each side has more, and a shortest run to each kind of difference follows.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -17,8 +18,10 @@ from precede.checker.core.job_result import MeasurementResult
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.packet_sizes import describe_estimates
 from precede.checker.core.problem import Problem
+from precede.checker.core.problem_options import add_implied_properties
 from precede.checker.core.trace import Trace
 from precede.checker.render.report import describe_bounds, format_table
+from precede.checker.search.beyond.sampling import sample_beyond
 from precede.checker.support.formats import COMPARE
 from precede.checker.support.progress import counted
 from .comparison import Comparison, Difference, MeasureComparison, record_comparison
@@ -47,6 +50,22 @@ class ComparisonReport(MeasurementResult):
         self.notes = [*problem.notes, *describe_estimates(comparison.estimated)]
         if not (comparison.copies and comparison.delivers):
             self.notes.append(NOTHING_DELIVERED if comparison.copies else NOTHING_COMPARED)
+        self.refutations: dict[str, str] = {}
+        """By side, how a sampled run fails. A model that fails there is not like one that does not."""
+
+    def add_samples(self, problems: Sequence[Problem], keeps_processes: bool, on_text: Callable[[str], None]) -> None:
+        """If no delivery differs within the bound, sample each of the two problems as `precede check` does."""
+        if not self.is_complete or any(measure == "deliveries" for measure, _ in self.traces):
+            return
+        for side, problem in zip(SIDES, problems, strict=True):
+            samples = sample_beyond(add_implied_properties(problem), on_text, processes=[] if keeps_processes else None)
+            if samples.stopped:
+                self.comparison = replace(self.comparison, stopped=samples.stopped)
+                return
+            if trace := samples.violation:
+                self.refutations[side] = f"violates {samples.violated} in a sampled run with {trace.describe_size()}"
+            elif samples.error:
+                self.refutations[side] = f"fails in a sampled run: {samples.error}"
 
     @property
     def is_complete(self) -> bool:
@@ -57,6 +76,10 @@ class ComparisonReport(MeasurementResult):
         """Yield the models, the bound, the table, and a shortest run to each kind of difference."""
         comparison = self.comparison
         yield from (Text(f"{side}: {_describe_model(model)}") for side, model in zip("AB", self.models, strict=True))
+        for side, refutation in self.refutations.items():
+            yield Text(f"{side.upper()} {refutation}; `precede check` shows it", style="bold red")
+        if len(self.refutations) == 1:
+            yield Text("so the two differ, although no delivery does within this bound:")
         yield Text(describe_bounds(self.bounds))
         if comparison.stopped:
             yield Text(f"incomplete: {comparison.stopped}; more differences may exist", style="bold yellow")
@@ -98,6 +121,7 @@ class ComparisonReport(MeasurementResult):
                 "model": loaded.name,
                 "readings": loaded.readings,
                 "settings": [f"{name}={value}" for name, value in loaded.settings.items()],
+                "refutation": self.refutations.get(side),
             }
             for side, loaded in zip(SIDES, self.models, strict=True)
         }

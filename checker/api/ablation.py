@@ -69,7 +69,7 @@ def run_ablation(options: AblateOptions, progress: ProgressLine | None = None) -
     folder = None if options.trace_dir is None else Path(options.trace_dir)
     limits = Limits(options.max_states, options.time_limit)
     with use_workers(options.workers):
-        return AblationReport(problem, bool(options.properties), limits, folder, show)
+        return AblationReport(problem, bool(options.properties), limits, folder, show, options.processes is not None)
 
 
 @explain_arguments

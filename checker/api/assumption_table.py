@@ -30,7 +30,7 @@ from precede.checker.support.options import (
 )
 from precede.checker.support.output_kinds import ASSUMPTIONS
 from precede.checker.support.outputs import has_signature, write_output
-from precede.checker.support.progress import STARTING, Progress, ProgressLine, format_progress, text_callback
+from precede.checker.support.progress import STARTING, ProgressLine, text_callback
 from precede.checker.support.verdicts import Verdict
 from precede.models.catalog import CATALOG
 from .check_options import CheckOptions
@@ -187,8 +187,8 @@ def _collect_cells(options: AssumptionsOptions, stored: Table, progress: Progres
             load_model(model)  # a misspelt name is reported before any search
     table, show = Table(), text_callback(progress)
 
-    def show_search(where: str, counts: Progress) -> None:
-        show(f"{where}: {format_progress(counts)}")
+    def show_search(where: str, text: str) -> None:
+        show(f"{where}: {text}")
 
     show(STARTING)
     try:

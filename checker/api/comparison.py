@@ -7,7 +7,7 @@ get message m") that the other lacks, and whose packets are larger.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -70,6 +70,11 @@ class CompareOptions:
 
     def build_problem(self) -> tuple[Problem, tuple[LoadedModel, LoadedModel], Limits]:
         """Return the problem of model A, both models, and the limits. Raises a PrecedeError for a mistake."""
+        a, b = self.build_problems()
+        return a, (a.calls.loaded, b.calls.loaded), a.limits or Limits()
+
+    def build_problems(self) -> tuple[Problem, Problem]:
+        """Return the problem of each model, with the common bounds. Raises a PrecedeError for a mistake."""
         from precede.checker.analyses.comparison import common_channel, common_load
 
         sides = (self.a, self.readings_a, self.settings_a), (self.b, self.readings_b, self.settings_b)
@@ -81,7 +86,8 @@ class CompareOptions:
             ProblemOptions(model=model, readings=readings, settings=settings, **bounds).build_problem()
             for model, readings, settings in sides
         )
-        return a, (a.calls.loaded, b.calls.loaded), Limits(self.max_states, self.time_limit, self.memory_limit)
+        limits = Limits(self.max_states, self.time_limit, self.memory_limit)
+        return replace(a, limits=limits), replace(b, limits=limits)
 
 
 def run_comparison(options: CompareOptions, progress: ProgressLine | None = None) -> ComparisonReport:
@@ -91,10 +97,14 @@ def run_comparison(options: CompareOptions, progress: ProgressLine | None = None
     from precede.checker.analyses.comparison import compare_models
     from precede.checker.analyses.comparison_report import ComparisonReport
 
-    problem, models, limits = options.build_problem()
+    problem, other = options.build_problems()
+    models, limits = (problem.calls.loaded, other.calls.loaded), problem.limits or Limits()
     text_callback(progress)(STARTING)
     found = compare_models(*models, problem.bounds, limits=limits, on_progress=progress)
-    return ComparisonReport(problem, models, found)
+    report = ComparisonReport(problem, models, found)
+    problems = [replace(each, limits=replace(limits, spent=found.seconds)) for each in (problem, other)]
+    report.add_samples(problems, options.processes is not None, text_callback(progress))
+    return report
 
 
 def save_difference(report: ComparisonReport, options: CompareOptions) -> None:

@@ -90,17 +90,28 @@ def _needs_own_copies(options: CheckOptions, problem: Problem, report: JobResult
 
 
 def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> JobResult:
-    """Run the search of a plain check, and qualify its outcome.
+    """Run the search of a plain check. If no run within the bound fails, samples beyond it decide."""
+    problem = watch_inherited_steps(problem)
+    if not options.samples_beyond:
+        return _explore_bound(options, problem, progress)
+    from .beyond_bound import add_samples, sample_ahead
+
+    with sample_ahead(options, problem) as begun:
+        outcome = _explore_bound(options, problem, progress)
+        is_open = outcome.result.complete and outcome.result.verdict != Verdict.VIOLATED
+        return add_samples(options, outcome, progress, begun) if is_open else outcome
+
+
+def _explore_bound(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> CheckOutcome:
+    """Search all runs within the bound, and qualify the outcome.
 
     Minimality without declared facts is decided by removing parts of the header. A violation gets a hint if messages to
-    oneself cause it, and "holds" is qualified if the bound was too small for any violation. If no run within the bound
-    fails, samples beyond it decide.
+    oneself cause it, and "holds" is qualified if the bound was too small for any violation.
     """
     from precede.checker.core.vacuity import qualify_unbreakable_order
     from precede.checker.search.self_hint import hinting_at_self_messages, suggest_self_messages
     from .paper_notes import add_paper_notes
 
-    problem = watch_inherited_steps(problem)
     with hinting_at_self_messages(problem):
         if MINIMALITY.name in options.properties and not problem.calls.has_facts() and options.can_remove_parts:
             # The model declares no facts to compare, so Minimality means that no part of its header can be removed.
@@ -116,12 +127,7 @@ def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | N
             hint = outcome.hint or suggest_self_messages(problem, checked.name, checked.witness.schedule)
             outcome = replace(outcome, hint=hint)
     result = qualify_unbreakable_order(outcome.result)
-    outcome = outcome if result == outcome.result else replace(outcome, result=result)
-    if options.samples_beyond and result.complete and result.verdict != Verdict.VIOLATED:
-        from .beyond_bound import add_samples
-
-        return add_samples(options, outcome, progress)
-    return outcome
+    return outcome if result == outcome.result else replace(outcome, result=result)
 
 
 def _search_within_bounds(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> CheckOutcome:

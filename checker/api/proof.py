@@ -167,7 +167,7 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None, *, ma
             outcome = attempt(problem)
     outcome.seconds = time.monotonic() - started
     outcome.verbose, outcome.accepts_rule = options.verbose, options.rule
-    if outcome.trace and outcome.trace.violation:
+    if outcome.trace and outcome.trace.violation and not outcome.trace.plan:
         outcome.hint = suggest_self_messages(outcome.question, outcome.trace.violation.property, outcome.trace.schedule)
     return outcome
 

@@ -23,7 +23,7 @@ from precede.checker.core.trace.data import Example
 from precede.checker.render.answer_report import arrange_answers
 from precede.checker.render.report import describe_bounds, describe_runs, explain_incomplete
 from precede.checker.render.run_report import counterexample_lines
-from precede.checker.search.beyond import Samples
+from precede.checker.search.beyond.result import Samples
 from precede.checker.support.clock import search_time
 from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import ProgressLine, text_callback

@@ -46,6 +46,8 @@ class Bounds:
 
     channels: ClassVar[tuple[str, ...]] = CHANNELS
     """The values that `channel` may have."""
+    max_processes: ClassVar[int] = MAX_PROCESSES
+    max_sends: ClassVar[int] = MAX_SENDS
 
     processes: int = 3
     sends: int = 3
@@ -90,10 +92,10 @@ class Bounds:
             raise ConfigurationError(f"--sends {self.sends}: at least 1 send is needed")
         if self.sends_per_process is not None and self.sends_per_process < 1:
             raise ConfigurationError(f"--sends-per-process {self.sends_per_process}: at least 1 is needed")
-        if self.processes > MAX_PROCESSES:
-            raise ConfigurationError(f"--processes {self.processes}: at most {MAX_PROCESSES} are supported")
-        if self.sends > MAX_SENDS:
-            raise ConfigurationError(f"{self.sends} sends: at most {MAX_SENDS:,} are supported")
+        if self.processes > self.max_processes:
+            raise ConfigurationError(f"--processes {self.processes}: at most {self.max_processes} are supported")
+        if self.sends > self.max_sends:
+            raise ConfigurationError(f"{self.sends} sends: at most {self.max_sends:,} are supported")
 
     @property
     def faults(self) -> tuple[int, int, int, int]:
@@ -149,6 +151,14 @@ def describe_send_atomicity(bounds: Bounds) -> str:
     if not bounds.crashes:
         return ""
     return " (a crash may cut a send short)" if bounds.partial_sends else " (sends are atomic)"
+
+
+@dataclass(frozen=True)
+class LongBounds(Bounds):
+    """The bounds of a single run that follows a plan. No engine has to store its states, so it may be far larger."""
+
+    max_processes: ClassVar[int] = 130
+    max_sends: ClassVar[int] = 1_000_000
 
 
 @dataclass(frozen=True)

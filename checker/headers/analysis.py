@@ -19,7 +19,6 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import NamedTuple
 
-from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.limits import poll_stuck_calls
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import default_properties
@@ -176,7 +175,7 @@ class HeaderAnalysis:
         tester = self.tester
         if failure.error:
             raise failure.error
-        if failure.property in (*self.required, NO_FAILURE):
+        if failure.property in self.required or failure.property not in tester.properties:
             self.result.fault = tester.shorten(self.loaded, failure)
             raise _Finished
         tester.properties = tuple(name for name in tester.properties if name != failure.property)
@@ -196,8 +195,7 @@ class HeaderAnalysis:
             tests.append(tester.check_default_bound)
         else:
             tester.evidence.pop("default", None)  # that evidence is about the original model
-        if tester.accepts_any_size:
-            tests.append(tester.run_long)
+        tests.append(tester.run_long)
         self._select()
         # Each new selection must pass the earlier tests again, so the search for a failing test starts over.
         while True:

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass, replace
+from functools import cached_property
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.external import NO_FAILURE
@@ -17,15 +18,14 @@ from precede.checker.core.limits import Limits
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import AUTO_SEARCH, STATE_SEARCH, Problem, SearchOptions
-from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.property_records import NO_NEEDLESS_DELAY
+from precede.checker.core.properties import UserProperty
+from precede.checker.core.property_records import NO_NEEDLESS_DELAY, SEND_PROGRESS
 from precede.checker.core.result import Result, Schedule
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.event_text import describe
-from precede.checker.prover.long_runs import run_long
-from precede.checker.prover.long_runs.result import STALLS, LongRuns, RunSize
-from precede.checker.prover.trusted.requirements import PROVABLE
 from precede.checker.render.report import describe_bounds
+from precede.checker.search.beyond.sample import STALLED
+from precede.checker.search.beyond.sampling import Sampling
 from precede.checker.search.default_check import check_briefly, find_default_bounds
 from precede.checker.search.directed.minimization import record_found_run
 from precede.checker.search.directed.shrinking import Shrinker
@@ -44,8 +44,6 @@ SCREENING_RUNS, ALL_RUNS = 30, 500
 MAX_STATES = 300_000
 """The limit of a search whose bound the user has not chosen. It takes a few seconds."""
 MAX_SHORTENING_STATES = 60_000
-MAX_SHRUNK_STEPS = 150
-"""A longer counterexample is reported by its size only: shrinking takes cubic time."""
 MAX_CALL_SECONDS = 5
 """The processor time after which a call of the model counts as an endless loop."""
 
@@ -89,7 +87,7 @@ def convert_error(error: ModelError, bounds: Bounds, schedule: Schedule = ()) ->
     explanation = str(error)
     if isinstance(error.report, FailingRun):
         trace = error.report.bare_trace
-        bounds, schedule = trace.bounds, tuple(step.event for step in trace.steps)
+        bounds, schedule = (bounds, ()) if trace.plan else (trace.bounds, trace.schedule)
         explanation = f"{trace.failing_step.label}: {error}" if trace.failing_step else explanation
     is_conclusive = not isinstance(error, ImpureModel) and not is_raised_by_reduction(error)
     return Failure(NO_FAILURE, explanation, bounds, schedule, is_conclusive=is_conclusive, error=error)
@@ -107,7 +105,7 @@ class Tester:
         self.activity = "the whole header"  # names the tested model in the progress line
         # Observations of the tests, for the report.
         self.evidence: dict[str, str] = {}  # by kind of test, a phrase for its runs: "500 random runs of ..."
-        self.refuses_sends = False  # whether the original model has refused a send in a random or a long run
+        self.refuses_sends = False  # whether the original model has refused a send in a random run
         self.has_completed_default_bound = False  # whether the last `check_default_bound` has covered all its runs
         self._deadline = None if seconds is None else time.monotonic() + seconds
         self._limits, self._on_text = problem.limits or Limits(), on_text
@@ -214,38 +212,32 @@ class Tester:
         return None
 
     def run_long(self, loaded: LoadedModel) -> Failure | None:
-        """Take the prover's long runs, which exceed the constants in the model's code."""
-        properties = [name for name in self.properties if name in PROVABLE]
-        try:
-            long_runs = run_long(ModelCalls(loaded, self.bounds), properties, on_progress=self.report)
-        except ModelError as error:
-            return convert_error(error, self.bounds)
-        if long_runs.violation:
-            size = long_runs.violating_run
-            name, explanation = property_name(long_runs.violation.item), f"{long_runs.violation}, in a run of {size}"
-            if size.steps > MAX_SHRUNK_STEPS or long_runs.violation.loop is not None:
-                return Failure(name, explanation, self.bounds)
-            bounds = replace(self.bounds, processes=size.processes, sends=size.messages)
-            return Failure(name, explanation, bounds, long_runs.schedule)
-        if loaded is self.original:
-            self.refuses_sends |= long_runs.refuses_sends
-        elif stalled := self._find_new_stall(long_runs, properties):
-            return Failure(NO_FAILURE, f"{stalled.stopped}, in a run of {stalled}", self.bounds, is_conclusive=False)
-        runs = long_runs.runs
-        processes, messages = max(run.processes for run in runs), max(run.messages for run in runs)
-        self.evidence["long"] = f"{len(runs)} long runs of up to {processes} processes and {messages:,} sends"
+        """Take the samples of `precede check` beyond the bound."""
+        problem = Problem(ModelCalls(loaded, self.bounds), self.bounds, self.properties)
+        problem = replace(problem, checks_senders=SEND_PROGRESS.name not in self.original.model.waives)
+        with closing(Sampling(problem)) as sampling:
+            sampling.start_worker()
+            samples = sampling.take(replace(self._limits, seconds=self.seconds_left()), self.report)
+        if isinstance(samples.error, ModelError):
+            return convert_error(samples.error, self.bounds)
+        if (trace := samples.violation) and (found := trace.violation):
+            if trace.plan or trace.loop is not None:  # it is reported by its size only
+                return Failure(
+                    found.property, f"{found.explanation}, in a run with {trace.describe_size()}", self.bounds
+                )
+            return Failure(found.property, found.explanation, trace.bounds, trace.schedule)
+        if samples.stopped:
+            raise_if_interrupted(samples.stopped)
+            raise TimeoutError
+        if loaded is not self.original and samples.has_stalled and not self._has_original_stalled:
+            return Failure(NO_FAILURE, STALLED, self.bounds, is_conclusive=False)
+        self.evidence["long"] = f"{samples.describe_runs()}, beyond the bound"
         return None
 
-    def _find_new_stall(self, reduced: LongRuns, properties: Sequence[str]) -> RunSize | None:
-        """Return a long run in which the reduced model stalls, and the original does not."""
-        stalled = [run for run in reduced.runs if run.stopped in STALLS]
-        has_new_refusal = reduced.refuses_sends and not self.refuses_sends
-        if not stalled and not has_new_refusal:
-            return None
-        original = run_long(ModelCalls(self.original, self.bounds), properties, on_progress=self.report)
-        self.refuses_sends |= original.refuses_sends
-        excused = {(run.workload, run.stopped) for run in original.runs}
-        return next((run for run in stalled if (run.workload, run.stopped) not in excused), None)
+    @cached_property
+    def _has_original_stalled(self) -> bool:
+        problem = Problem(ModelCalls(self.original, self.bounds), self.bounds, self.properties)
+        return Sampling(problem).take(replace(self._limits, seconds=self.seconds_left()), self.report).has_stalled
 
     def shorten(self, loaded: LoadedModel, failure: Failure) -> Failure:
         """Shrink the run of a failure, search breadth-first for a shorter one, and describe its steps."""

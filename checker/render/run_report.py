@@ -20,8 +20,10 @@ from precede.checker.core.external import excerpt
 from precede.checker.core.properties import add_claim_statement
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.failure import Failure, format_frames
+from precede.checker.core.trace.plan import describe_plan
 from precede.checker.core.trace.text import heading_lines, run_lines
 from precede.checker.core.trace.values import printable
+from precede.checker.support.progress import counted
 from .report import fit_lines
 from .text import MAX_ROWS, draw_text
 from .trace_chart import chart_of
@@ -43,10 +45,10 @@ def counterexample_lines(trace: Trace, verbose: bool = False) -> list[Text]:
         failure = trace.failure  # without frames, the error's own line follows at once
         raised = [Text(), *failure_lines(failure)] if failure and failure.frames else []
         return [*raised, *_sentence_lines(trace)]
-    explanations = explain_messages(trace)
+    explanations = _explain(trace)
     lines = [*_violation_lines(trace), *_draw_with_causes(trace, explanations, verbose, MAX_ROWS)]
     shows_values = any(explanation.conditions or explanation.chain or explanation.step for explanation in explanations)
-    if shows_values and not verbose:
+    if (shows_values or trace.is_excerpt) and not verbose:
         return lines
     lists_all = verbose or len(trace.steps) <= MAX_ROWS
     skipped = 0 if lists_all else max(trace.violated_after - MAX_STEPS, 0)  # the run may go on after its violation
@@ -70,11 +72,16 @@ def trace_lines(
     elif trace.example:
         lines += [Text(f"possible: {printable(trace.example.question)}", "bold green"), *_sentence_lines(trace)]
     if process is None:
-        lines += _draw_with_causes(trace, explain_messages(trace), verbose, 2 * MAX_ROWS)
+        lines += _draw_with_causes(trace, _explain(trace), verbose, 2 * MAX_ROWS)
     else:
         lines += _cause_lines(trace, [], verbose)
     lines += fit_lines(["", *steps, "", *heading_lines(trace, default_readings=verbose, violation=False)])
     return list(dropwhile(lambda line: not line, lines))
+
+
+def _explain(trace: Trace) -> list[Explanation]:
+    """An excerpt has no tests of the model to tell its stuck messages apart, so one stands for all."""
+    return explain_messages(trace)[: 1 if trace.is_excerpt else None]
 
 
 def _draw_with_causes(trace: Trace, explanations: Sequence[Explanation], verbose: bool, max_rows: int) -> list[Text]:
@@ -89,7 +96,14 @@ def _draw_with_causes(trace: Trace, explanations: Sequence[Explanation], verbose
 def _violation_lines(trace: Trace) -> list[Text]:
     """Return what precedes the diagram: the exception, if there is one, and the sentence about the violation."""
     raised = [Text(), *_exception_lines(trace.failure)] if trace.failure else []
-    return [*raised, *_sentence_lines(trace)]
+    return [*raised, *_sentence_lines(trace), *_plan_lines(trace)]
+
+
+def _plan_lines(trace: Trace) -> list[Text]:
+    if trace.plan is None:
+        return []
+    heading = f"The run has {counted(trace.count_steps(), 'step')}:"
+    return fit_lines(["", heading, *(f"  {line}" for line in describe_plan(trace.plan))])
 
 
 def drop_long_arguments(trace: Trace, text: str) -> str:

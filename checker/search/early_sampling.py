@@ -1,8 +1,8 @@
 """Gives a tenth of a long check to directed runs, which meet a deep bug early, and nine tenths of a hopeless one.
 
-Only `precede check` does this: the other jobs need shortest counterexamples, or a verdict on every property. A deep
+Only `precede check` does this: the other jobs need shortest counterexamples, or a verdict on every property. A
 violation ends the check, whichever search has found it, unless a verdict that the user has asked for by name is lost.
-Otherwise the check shows what was found, and goes on. So does a check that is not long, or may be near its end.
+Then the check shows what was found, and goes on. So does a check that is not long, or may be near its end.
 
 All decisions go by work, in calls of a user's model. The seed is fixed, so the answer repeats. A clock only tells
 whether the user has to wait, and so should see a violation before the result.
@@ -145,7 +145,7 @@ class Sampler:
     def _sample(self, budget: float) -> None:
         """Take directed runs until their total work reaches `budget`. First record the paused search's violations.
 
-        The first deep violation replaces the budget: only a few more runs follow it.
+        The first violation replaces the budget: only a few more runs follow it.
         """
         new = {name: run for name, run in self._violated_in_search.items() if run and name not in self._found}
         if self._has_failed or not (new or budget - self._own_work >= MIN_PAUSE_WORK):
@@ -153,7 +153,7 @@ class Sampler:
         with LimitMonitor(Limits(is_nested=True), None) as watch:
             try:
                 search, stats = self._search, self._search.statistics
-                was_deep = search.last_step < inf
+                was_violated = search.last_step < inf
                 for name in sorted(new):
                     search.adopt(self._properties[name], new[name])
                 self._record(new, watch)
@@ -162,7 +162,7 @@ class Sampler:
                     self._own_work += (1 + len(walk.schedule)) * step_work  # the start counts as a step
                     self._record(walk.violations, watch)
                     text_callback(self._line)(f"{stats.runs:,} directed runs, {stats.steps:,} steps")
-                    is_ending = search.last_step < inf and not was_deep
+                    is_ending = search.last_step < inf and not was_violated
                     if stats.steps >= search.last_step if is_ending else self._own_work >= budget:
                         break
                 search.free_caches()
@@ -172,26 +172,15 @@ class Sampler:
                 self._has_failed = True  # without a run that shows it, it is left to the exhaustive search
 
     def _record(self, names: Collection[str], watch: LimitMonitor) -> None:
-        """Shrink and store the counterexamples of these properties.
-
-        A violation is deep if it still has more than `SMALL_SENDS` sends. The check may then end after a few more runs.
-        """
+        """Shrink and store the counterexamples of these properties. The check may then end after a few more runs."""
         from .directed.sampling import report_property
 
         for name in sorted(names):
             self._found[name] = report_property(self._search, name, watch)
-            if name in self._sought and self._search.is_deep(name, watch) and not self._is_violated_in_trial(name):
+            if name in self._sought:
                 self._search.end_soon()
         if names and self._search.awaits_wrong_delivery and self._search.last_step < inf:
             self._announce()
-
-    def _is_violated_in_trial(self, name: str) -> bool:
-        """Return whether a property is violated in one of the small searches that served to choose the engine.
-
-        Other small searches are ignored: elapsed time decides which of them run, and must not affect the result.
-        """
-        trials = (small for small in self._series.searches if small.max_states is not None)
-        return any(found.name == name and found.witness for small in trials for found in small.result.properties)
 
     def _list_violations(self, *others: Result) -> dict[str, PropertyResult]:
         """Return the shortest counterexample of each property from the runs, the small searches and `others`."""
@@ -201,7 +190,7 @@ class Sampler:
         return {verdict.name: verdict for verdict in found if verdict.witness}
 
     def _may_end(self) -> bool:
-        """Return whether a deep violation was found, and ending the check now would lose no needed counterexample.
+        """Return whether a violation was found, and ending the check now would lose no needed counterexample.
 
         Those of the properties that the user has named are needed; by default, those that the paused search has met.
         """
@@ -253,7 +242,7 @@ class Sampler:
             auto_stopped = "a violation was found"
         bounds = replace(problem.bounds, sends=sends)
         problem = replace(problem, bounds=bounds, calls=ModelCalls(problem.calls.loaded, bounds))
-        stopped = "a violation with three or more sends was found; --search bfs explores all runs"
+        stopped = "a violation was found; --search bfs explores all runs"
         result = report_violations(problem, self._search, violations)
         return CheckOutcome(problem, replace(result, stopped=stopped, auto_stopped=auto_stopped, notes=problem.notes))
 

@@ -53,8 +53,8 @@ class FailingRun:
 
     bare_trace: Trace
     exit_code: int
-    start: Run
-    """The state in which the run begins."""
+    start: Run | None
+    """The state in which the run begins; None for an excerpt, whose steps cannot be taken again one by one."""
     answer_limit: float | None
     """That of the search, in seconds. The report may be made outside its `limit_model_calls`."""
     is_brief: bool = False
@@ -65,6 +65,8 @@ class FailingRun:
         """The run with the listing of its calls, the failing one included."""
         from precede.checker.core.trace.recorder import explain_trace
 
+        if self.start is None:
+            return self.bare_trace
         with limit_model_calls(self.answer_limit), self.start.calls.marks_apart():
             run = self.start.branch()
             steps = [run.apply(event) for event in self.bare_trace.schedule]
@@ -75,6 +77,8 @@ class FailingRun:
         """What the model prints in the run, and in its failing step."""
         from precede.checker.core.explanation.model_prints import format_prints
 
+        if self.start is None:
+            return ()
         schedule = self.bare_trace.schedule
         failing = self.bare_trace.failing_step
         if failing is not None and failing.event is not None:
@@ -149,11 +153,14 @@ def replay_failure(
 
 
 def _describe_attempt(run: Run, event: Event) -> str:
-    """Describe the next step. Nothing is drawn for a send that fails, so its label names the sender."""
+    return describe_attempt(event, run.locals[event.process].sent + 1 if isinstance(event, SendEvent) else 0)
+
+
+def describe_attempt(event: Event, number: int) -> str:
+    """Describe a step that fails. Nothing is drawn for such a send, so its label has its sender and its `number`."""
     if not isinstance(event, SendEvent):
         return describe(event)
-    message = f"{event.process}.{run.locals[event.process].sent + 1}"
-    return f"send {message} from {event.process} to {','.join(map(str, sorted(event.dests)))}"
+    return f"send {event.process}.{number} from {event.process} to {','.join(map(str, sorted(event.dests)))}"
 
 
 def _attach_run(

@@ -103,7 +103,8 @@ def hinting_at_self_messages(problem: Problem) -> Iterator[None]:
         yield
     except ModelError as error:
         # Other searches of a model with an endless loop would each wait for the answer limit again.
-        if isinstance(run := error.report, FailingRun) and not problem.calls.endless_calls.error:
+        is_short = isinstance(run := error.report, FailingRun) and not run.bare_trace.plan
+        if isinstance(run, FailingRun) and is_short and not problem.calls.endless_calls.error:
             fails_in_send = (step := run.bare_trace.failing_step) is not None and step.label.startswith("send")
             if hint := suggest_self_messages(problem, NO_FAILURE, run.bare_trace.schedule, fails_in_send):
                 error.args = (f"{error}; {hint}",)

@@ -21,6 +21,7 @@ from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from select import select
 from typing import IO
 
 from .pool_worker import BOOTSTRAP, Handler, read_message, serve, write_message
@@ -33,6 +34,8 @@ MEMORY_INTERVAL = 0.2
 """The least number of seconds between two measurements of the workers' memory."""
 SHUTDOWN_SECONDS = 5.0
 """The time that a worker with a long task gets to clean up, for example to remove the files of TLC."""
+MAX_GENERATED = 500
+"""The most messages of a `ForkedWorker`. Their requests must fit into a pipe."""
 JOBS_PER_WORKER = 20
 """Fewer jobs of `run_jobs` do not repay a fork."""
 
@@ -92,6 +95,80 @@ class _Worker:
                 pipe.close()
 
 
+def _fork_worker(
+    prepare: Callable[[], Handler], reset_signals: Callable[[], None], others: Sequence[_Worker], has_long_tasks: bool
+) -> _Worker:
+    parent = os.getpid()
+    pipes: list[int] = []
+    try:
+        pipes += os.pipe()
+        pipes += os.pipe()
+        # Since 3.12, Python also warns of native threads, such as pytest's watchdog, which `can_fork` allows.
+        with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+            pid = os.fork()
+    except OSError:
+        for pipe in pipes:
+            os.close(pipe)
+        raise
+    read_requests, write_requests, read_replies, write_replies = pipes
+    if not pid:  # in the worker
+        try:
+            of_others = [end.fileno() for other in others for end in (other.writer, other.reader)]
+            for pipe in (write_requests, read_replies, *of_others):
+                os.close(pipe)
+            die_with_parent(parent)
+            if has_long_tasks:
+                os.setsid()  # a search would handle the terminal's Ctrl-C, and the worker would take the next task
+            reset_signals()
+            serve(os.fdopen(read_requests, "rb"), os.fdopen(write_replies, "wb"), prepare, has_long_tasks)
+        finally:
+            os._exit(0)
+    os.close(read_requests)
+    os.close(write_replies)
+    return _Worker(pid, os.fdopen(write_requests, "wb"), os.fdopen(read_replies, "rb"), child=None)
+
+
+class ForkedWorker:
+    """A forked worker that sends the messages of a generator. It needs no thread, so this process can fork again.
+
+    A message is `PRINTED` if the worker has written anything while it made it.
+    """
+
+    def __init__(self, generate: Callable[[], Iterator[bytes]]) -> None:
+        def prepare() -> Handler:
+            messages = generate()
+            return lambda request: next(messages)  # its end, like any exception, ends the worker
+
+        self._unread = bytearray()
+        self._worker: _Worker | None = None
+        with suppress(OSError), block_signals() as reset_signals:
+            self._worker = _fork_worker(prepare, reset_signals, (), has_long_tasks=False)
+            for _ in range(MAX_GENERATED):
+                write_message(self._worker.writer, b"next")
+
+    @property
+    def is_alive(self) -> bool:
+        """Whether further messages may come."""
+        return self._worker is not None
+
+    def read(self, seconds: float) -> Iterator[bytes]:
+        """Yield the messages that have arrived, after waiting at most so many seconds for the first."""
+        while self._worker and select([self._worker.reader], [], [], seconds)[0]:
+            if not (data := os.read(self._worker.reader.fileno(), PIPE_BYTES)):
+                self.stop()
+            self._unread, seconds = self._unread + data, 0
+        while len(self._unread) >= (end := 8 + int.from_bytes(self._unread[:8])):
+            message, self._unread = bytes(self._unread[8:end]), self._unread[end:]
+            yield message
+
+    def stop(self) -> None:
+        """Kill the worker."""
+        if worker := self._worker:
+            self._worker = None
+            worker.kill()
+            worker.release()
+
+
 class ProcessPool:
     """Workers and their queue of tasks. Start them with `fork` or `spawn`, and end them with `stop`.
 
@@ -124,41 +201,11 @@ class ProcessPool:
         try:
             with block_signals() as reset_signals:
                 for _ in range(count):
-                    self._fork_one(prepare, reset_signals)
+                    self._workers.append(_fork_worker(prepare, reset_signals, self._workers, self._has_long_tasks))
                 self._start_threads()
             self.is_ready = True
         except OSError, RuntimeError:
             self.has_failed = True
-
-    def _fork_one(self, prepare: Callable[[], Handler], reset_signals: Callable[[], None]) -> None:
-        parent = os.getpid()
-        pipes: list[int] = []
-        try:
-            pipes += os.pipe()
-            pipes += os.pipe()
-            # Since 3.12, Python also warns of native threads, such as pytest's watchdog, which `can_fork` allows.
-            with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
-                pid = os.fork()
-        except OSError:
-            for pipe in pipes:
-                os.close(pipe)
-            raise
-        read_requests, write_requests, read_replies, write_replies = pipes
-        if not pid:  # in the worker
-            try:
-                of_others = [end.fileno() for other in self._workers for end in (other.writer, other.reader)]
-                for pipe in (write_requests, read_replies, *of_others):
-                    os.close(pipe)
-                die_with_parent(parent)
-                if self._has_long_tasks:
-                    os.setsid()  # a search would handle the terminal's Ctrl-C, and the worker would take the next task
-                reset_signals()
-                serve(os.fdopen(read_requests, "rb"), os.fdopen(write_replies, "wb"), prepare, self._has_long_tasks)
-            finally:
-                os._exit(0)
-        os.close(read_requests)
-        os.close(write_replies)
-        self._workers.append(_Worker(pid, os.fdopen(write_requests, "wb"), os.fdopen(read_replies, "rb"), child=None))
 
     def spawn(self, count: int, prepare: Callable[[bytes], Handler], setup: bytes) -> None:
         """Start `count` new interpreters, each of which calls `prepare(setup)`. Returns before they are ready.

@@ -110,7 +110,7 @@ def listing_command(trace: Trace, trace_file: str | None) -> list[str]:
     """
     context = click.get_current_context(silent=True)
     step = _find_deciding_step(trace)
-    if context is None or step is None:
+    if context is None or step is None or trace.is_excerpt:
         return []
     lines = [f"to list step {step} line by line:" if step else "to list `start` line by line:"]
     if trace_file is None:

@@ -16,7 +16,7 @@ from .values import printable
 
 def check_consistency(trace: Trace) -> None:
     """Raise `TraceFormatError` at the first step that contradicts the steps before it."""
-    checker = _ConsistencyChecker(trace.bounds.processes)
+    checker = _ConsistencyChecker(trace.bounds.processes, trace.is_excerpt)
     for number, step in enumerate(trace.steps, 1):
         try:
             checker.check_step(step)
@@ -34,8 +34,8 @@ def check_consistency(trace: Trace) -> None:
 class _ConsistencyChecker:
     """Tracks the sent messages, the packets in transit and the crashed processes along a trace."""
 
-    def __init__(self, processes: int) -> None:
-        self.processes = range(1, processes + 1)
+    def __init__(self, processes: int, is_excerpt: bool) -> None:
+        self.processes, self.is_excerpt = range(1, processes + 1), is_excerpt
         self.sent: dict[MessageId, frozenset[int]] = {}
         """The destinations of each message so far."""
         self.sent_before_restart: set[tuple[MessageId, int]] = set()
@@ -63,6 +63,10 @@ class _ConsistencyChecker:
         if not set(step.waiting) <= {(packet.number, packet.message, packet.to) for packet in self.in_transit.values()}:
             raise TraceFormatError("a waiting packet is not in transit")
 
+    def _is_gap(self, step: TraceStep) -> bool:
+        """Return whether a step may stand for those that an excerpt leaves out."""
+        return self.is_excerpt and step.kind == "joint"
+
     def _check_addressees(self, step: TraceStep) -> None:
         if step.kind == "restart":  # a delivery of these by their sender violates Integrity, but can happen
             self.sent_before_restart |= {((sender, n), sender) for sender, n in self.sent if sender == step.process}
@@ -84,6 +88,8 @@ class _ConsistencyChecker:
         if set(actors) != expected:
             raise TraceFormatError("states must hold the processes that take part")
         is_restart, is_crash = step.kind == "restart", step.kind == "crash"
+        if self._is_gap(step):
+            return
         for state in step.states:
             if (state.process in self.down) != is_restart or state.down != is_crash:
                 raise TraceFormatError(f"process {state.process} is {'down' if state.process in self.down else 'up'}")
@@ -95,6 +101,8 @@ class _ConsistencyChecker:
         assert step.message is not None and step.process is not None
         sender = step.process
         number = self.send_counts[sender] = self.send_counts[sender] + 1
+        if self.is_excerpt and step.message.number > number:
+            number = self.send_counts[sender] = step.message.number
         if step.id != (sender, number) or not step.message.dests:
             raise TraceFormatError(f"process {sender} must send its message {number} next, to someone")
         self.sent[sender, number] = step.message.dests
@@ -126,7 +134,11 @@ class _ConsistencyChecker:
                 raise TraceFormatError("a packet must come from a process that takes part")
         # A crash may transmit signals without a message, by which the failure detector tells the other processes.
         are_notices = step.kind == "crash" and all(packet.message is None for packet in step.packets)
-        if step.kind in ("joint", "lose", "crash", "restart") and step.packets and not are_notices:
+        if (
+            step.kind in ("joint", "lose", "crash", "restart")
+            and step.packets
+            and not (are_notices or self._is_gap(step))
+        ):
             raise TraceFormatError("such a step transmits nothing")
         if step.kind == "duplicate":
             assert step.taken is not None

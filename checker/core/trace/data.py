@@ -10,18 +10,21 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from precede.checker.support.errors import UsageError
 from precede.checker.support.hooks import html_renderers
+from precede.checker.support.progress import counted
 from precede.models import Message
 from precede.models.catalog import CATALOG
 from ..bounds import Bounds, ReplicaBounds
 from ..causal_past import MessageId
 from ..external import NO_FAILURE, Recording
-from ..property_records import find_culprit
+from ..property_records import SEND_PROGRESS, find_culprit
 from ..property_records.record import Culprit
 from ..result import Event, FaultEvent, JointEvent, Schedule
 from ..semantics.event_text import NO_NAMES, DisplayNames, describe, event_kind
 from .explanation_data import Listing, LostDependency, Reason
 from .failure import Failure
+from .plan import Plan
 from .replica_errors import is_comparison, is_panic
 from .value_changes import diff_values, diff_views
 from .values import Value, format_value, stored_classes
@@ -227,6 +230,15 @@ class Trace:
     """The error of the model or of a property with which the run ends, if any. Traces before 0.11 lack it."""
     example: Example | None = None
     """What the run shows to be possible, if it answers a question. It then has no `violation`."""
+    plan: Plan | None = None
+    """The phases of a long sampled run."""
+    whole_steps: int | None = None
+    """If the trace is only an excerpt of the run of its `plan`: the steps of that run."""
+
+    @property
+    def is_excerpt(self) -> bool:
+        """Whether most steps are left out. A joint step stands for each stretch of them."""
+        return self.whole_steps is not None
 
     @property
     def is_ablated(self) -> bool:
@@ -266,6 +278,28 @@ class Trace:
     def is_of_log(self) -> bool:
         """Whether the run is an excerpt of a log or a TLA+ run: it has no model, states or bounds of its own."""
         return self.source in (LOG_SOURCE, TLA_SOURCE)
+
+    def require_all_steps(self) -> None:
+        """Raise UsageError if the trace is an excerpt."""
+        if self.is_excerpt:
+            raise UsageError(
+                f"this needs every step, but the trace is an excerpt of a run of {self.whole_steps:,} steps"
+            )
+
+    def count_steps(self) -> int:
+        """Count the steps of the whole run."""
+        return len(self.steps) if self.whole_steps is None else self.whole_steps
+
+    def count_sends(self) -> int:
+        """Count the sends of the whole run, with one in which the model fails."""
+        if self.is_excerpt:  # its bound has room for a refused send
+            return self.bounds.sends - (self.property_label == SEND_PROGRESS.name)
+        fails_in_send = self.failing_step is not None and self.failing_step.label.startswith("send")
+        return sum(step.is_send for step in self.steps) + fails_in_send
+
+    def describe_size(self) -> str:
+        """Return a phrase such as "3 processes and 256 sends"."""
+        return f"{self.bounds.processes} processes and {counted(self.count_sends(), 'send')}"
 
     def stored_classes(self) -> frozenset[str]:
         """Return the class names that the values of the trace carry. A replay encodes its values with these."""

@@ -25,6 +25,7 @@ from .data import Trace, TracePacket, TraceStep, Violation
 from .explanation_data import Moment, Reason
 from .fields import TraceFormatError
 from .parser import parse_trace
+from .plan import plan_to_json
 
 MAX_FILE_BYTES = 64 * 2**20
 LINE_WIDTH = 120
@@ -54,6 +55,10 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
         fields["removed_step"] = trace.removed_step
     if trace.sides:
         fields["sides"] = list(trace.sides)
+    if trace.plan:
+        fields["plan"] = plan_to_json(trace.plan)
+    if trace.is_excerpt:
+        fields["whole_steps"] = trace.whole_steps
     fields["violation"] = None if trace.violation is None else _violation_to_json(trace.violation)
     if trace.example:
         fields["example"] = _record_to_json(trace.example)

@@ -174,7 +174,8 @@ def find_stuck_messages(trace: Trace) -> list[Delivery]:
 def is_in_no_field(trace: Trace, message: MessageId, process: int) -> bool:
     """Return whether a stuck message is neither refused by the process, nor found in its final state."""
     # After a restart, the model may know the message by another number.
-    if trace.program or trace.is_of_log or trace.is_of_replicas or any(step.kind == "restart" for step in trace.steps):
+    has_restart = any(step.kind == "restart" for step in trace.steps)
+    if trace.program or trace.is_of_log or trace.is_of_replicas or trace.is_excerpt or has_restart:
         return False
     is_refused = any(
         (one.message, one.at) == (message, process) for one in trace.steps[trace.violated_after - 1].waiting

@@ -11,7 +11,7 @@ from typing import Any
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.formats import TRACE
 from precede.models import Message
-from ..bounds import BOUND_FLAGS, MAX_FAULTS, MAX_OPERATIONS, MAX_PROCESSES, Bounds, ReplicaBounds
+from ..bounds import BOUND_FLAGS, MAX_FAULTS, MAX_OPERATIONS, Bounds, LongBounds, ReplicaBounds
 from ..causal_past import MessageId
 from ..external import BATCH_RULES, MAX_TIMERS, Exchange, Recording
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
@@ -34,6 +34,7 @@ from .data import (
 from .explanation_parser import parse_listing, parse_loss, parse_reasons
 from .failure import parse_failure
 from .fields import MAX_ALTERNATIVE, MAX_COPIES, JsonFields, TraceFormatError
+from .plan import parse_plan
 from .values import MAX_EXACT_INT, Value, is_set, printable
 
 MAX_SENDS = 1_000_000
@@ -56,7 +57,8 @@ def parse_trace(document: object) -> Trace:
     if version == 1:
         document = version_1.convert_trace(document)
         top = JsonFields(document, "")
-    bounds = _parse_bounds(top.object("bounds"))
+    is_excerpt = document.get("whole_steps") is not None
+    bounds = _parse_bounds(top.object("bounds"), LongBounds if is_excerpt else Bounds)
     steps = top.objects("steps", MAX_STEPS)
     scenario = top.optional_object("scenario")
     # A field that was added to the format later may be missing or null, and then has its default.
@@ -86,14 +88,16 @@ def parse_trace(document: object) -> Trace:
         explanation_error=top.string("explanation_error") if "explanation_error" in present else None,
         failure=parse_failure(top.object("failure")) if "failure" in present else None,
         example=Example(*map(top.object("example").string, Example._fields)) if "example" in present else None,
+        plan=parse_plan(top, bounds.processes) if "plan" in present or is_excerpt else None,
+        whole_steps=top.integer("whole_steps", 0, MAX_EXACT_INT) if is_excerpt else None,
     )
     check_consistency(trace)
     return legacy_text.fill_missing_fields(trace)
 
 
-def _parse_bounds(fields: JsonFields) -> Bounds:
+def _parse_bounds(fields: JsonFields, kind: type[Bounds]) -> Bounds:
     """Parse the bounds. Those with "operations" belong to a run of replicas of a data type, and have more fields."""
-    processes = fields.integer("processes", 2, MAX_PROCESSES)
+    processes = fields.integer("processes", 2, kind.max_processes)
     faults: dict[str, Any] = {
         name: fields.integer(name, 0, MAX_FAULTS) for name in ("duplicates", "losses", "crashes", "restarts")
     }
@@ -105,7 +109,7 @@ def _parse_bounds(fields: JsonFields) -> Bounds:
         replica |= {name: fields.integer(name, 0, MAX_FAULTS) for name in ("writers", "reloads")}
         replica["jumps"] = fields.integer("jumps", 0, MAX_FAULTS) if "jumps" in fields.names() else 0
     try:
-        return (ReplicaBounds if replica else Bounds)(
+        return (ReplicaBounds if replica else kind)(
             processes=processes,
             sends=fields.integer("sends", 1, MAX_SENDS),
             sends_per_process=fields.optional_integer("sends_per_process", 1, MAX_SENDS),

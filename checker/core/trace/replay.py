@@ -219,7 +219,8 @@ def _retry_failing_step(event: Event, run: Run, found: _Findings) -> None:
 
 
 def start_run(trace: Trace, calls: ModelCalls) -> Run:
-    """Return the run of a trace before its first step."""
+    """Return the run of a trace before its first step. Raises UsageError for an excerpt."""
+    trace.require_all_steps()
     scenario = None
     if trace.scenario is not None:
         name, text = trace.scenario

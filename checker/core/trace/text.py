@@ -79,7 +79,8 @@ def heading_lines(trace: Trace, default_readings: bool = True, violation: bool =
         lines.append(f"scenario {printable(trace.scenario[0])}")
     if trace.violation and violation:
         lines.append(violation_heading(trace))
-    lines.append(f"{counted(len(trace.steps), 'step')}, found by {printable(trace.source)}, {printable(trace.tool)}")
+    steps = ("an excerpt of " if trace.is_excerpt else "") + counted(trace.count_steps(), "step")
+    lines.append(f"{steps}, found by {printable(trace.source)}, {printable(trace.tool)}")
     return lines
 
 

@@ -14,9 +14,9 @@ from precede.checker.core.properties import property_name
 from precede.checker.core.property_records import CAUSAL_ORDER
 from precede.checker.core.result import Result, SendingReport
 from precede.checker.core.trace import Trace
+from precede.checker.search.beyond.result import Samples
 from precede.checker.support.errors import VIOLATED
 from precede.checker.support.verdicts import Verdict, verdict_exit_code
-from ..long_runs.result import LongRuns
 from ..smtlib import Query
 from ..trusted.assumptions import (
     CRASH_LEMMA,
@@ -85,7 +85,7 @@ class ProofFindings:
     evaluated_within_bound: Counter[str] = field(default_factory=Counter)  # by property, in model checking
     sending: SendingReport | None = None  # senders that the model blocks
     larger_checks: list[Result] = field(default_factory=list)  # exhaustive searches that found nothing after the proof
-    long_runs: LongRuns | None = None
+    long_runs: Samples | None = None
     explored: int = 0  # process states and copies in which the invariant was evaluated
     global_states: int = 0  # the same for global states
     calls: int = 0  # calls of the model in which the formulas were compared with Python
@@ -152,9 +152,7 @@ class ProofFindings:
     @property
     def explanation(self) -> str | None:
         """The description of the violation at the end of the counterexample, if there is one."""
-        if self.trace and self.trace.violation:
-            return self.trace.violation.explanation
-        return str(self.long_runs.violation) if self.long_runs and self.long_runs.violation else None
+        return self.trace.violation.explanation if self.trace and self.trace.violation else None
 
     def why_unproved(self, name: str) -> str | None:
         """Return why the proof of a property has failed; None if it has not, or was never tried."""

@@ -13,11 +13,13 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import DEFAULT_PROCESSES, Problem
 from precede.checker.core.problem_options import read_declarations
-from precede.checker.search.beyond import PROCESSES, can_run
+from precede.checker.search.beyond.subject import Subject
 from precede.checker.support.errors import ModelError, PropertyError, UsageError
 from precede.checker.support.verdicts import Verdict
 from .outcome import Outcome
 
+PROCESSES = range(2, 13)
+"""The sizes of a theorem. With more processes, the exhaustive searches around a proof would be too slow."""
 MAX_SIZE_FOR_TWO_SENDS = {"unicast": 6, "multicast": 4, "broadcast": 5}
 
 
@@ -29,7 +31,7 @@ def prove_strongest(
     The flags say which bounds of the problem the user has chosen. Raises UsageError if its processes are not the size.
     """
     declared, general = read_declarations(problem.calls.model).get("processes"), None
-    size = declared if declared in PROCESSES else None  # with more, the runs around a proof would be too slow
+    size = declared if declared in PROCESSES else None
     if size is None or _runs_with(problem, size + 1):  # else no theorem for any number is true
         try:
             general = attempt(problem)
@@ -60,8 +62,7 @@ def _choose_sends(bounds: Bounds, size: int) -> int:
 
 def _runs_with(problem: Problem, processes: int) -> bool:
     """Return whether the model survives the simplest run, in which each process sends once if the class allows it."""
-    sends = max(problem.bounds.sends, read_declarations(problem.calls.model).get("sends", processes))
-    return can_run(ModelCalls(problem.calls.loaded, replace(problem.bounds, processes=processes, sends=sends)))
+    return Subject(problem).can_run(processes)
 
 
 def _find_size(problem: Problem) -> int | None:

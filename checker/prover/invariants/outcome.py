@@ -16,6 +16,7 @@ from precede.checker.support.errors import HOLDS
 from precede.checker.support.formats import SIZED_THEOREM, THEOREM
 from ..trusted.symexec.errors import Unsupported
 from .findings import ProofFindings
+from .long_runs import long_runs_to_json
 from .report import format_report, list_restrictions
 from .rule.result import RuleResult
 
@@ -82,7 +83,7 @@ class Outcome(ProofFindings, JobResult):
             trace_length=self.trace_length,
             explanation=self.explanation,
             hypotheses=self.hypotheses,
-            long_runs=self.long_runs and self.long_runs.as_json(),
+            long_runs=self.long_runs and long_runs_to_json(self.long_runs),
             uncompared_branches=[_location_json(location) for location in self.uncompared],
             on_paper=self.on_paper,  # the steps of the proof that Z3 does not check
             global_states=self.global_states,

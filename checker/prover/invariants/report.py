@@ -27,12 +27,12 @@ from precede.checker.render.report import (
 )
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, append_restrictions
-from ..long_runs.result import LongRuns
 from ..trusted.assumptions import GENERAL_HYPOTHESES
 from ..trusted.symexec.translation.model_interface import CONTROL, SIGNAL, STATE
 from ..trusted.theories.theory import LIVENESS, REQUIRED, SYSTEM, Conjunct
 from .explanation.hold_back import BufferObstacle
 from .findings import ProofFindings
+from .long_runs import format_long_runs
 from .rule.result import RuleResult
 
 HAS_EVERY_KEY = re.compile(r".+ always has (?:\w+|\([\w, ]+\))|(?:if k is not d, then )?\S+ of [kd] has [kd]")
@@ -66,10 +66,7 @@ def format_report(
     details = [loaded.model.title, readings_suffix(loaded.readings, loaded.model).removeprefix(", ")]
     details += [f"{name}={value}" for name, value in loaded.settings.items()]
     heading = f"{loaded.name}: {', '.join(part for part in details if part)}".removesuffix(": ")
-    if outcome.long_runs and outcome.long_runs.violation and not outcome.trace:
-        yield heading
-        yield from _format_long_violation(outcome, outcome.long_runs)
-    elif outcome.violated:
+    if outcome.violated:
         yield from _format_violation(outcome, heading, verbose)
     elif rule and rule.proof is not None and not verbose:
         yield heading
@@ -181,20 +178,9 @@ def _format_violation(outcome: ProofFindings, heading: str, verbose: bool) -> It
     violated = report.format_violated(outcome.violated, trace.violation.property if trace and trace.violation else None)
     verdict = Text(f"{violated}; in a run of {runs}", report.STYLES["violated"])
     shown = counterexample_lines(trace, verbose) if trace else []
-    if trace:
+    if trace and not trace.is_excerpt:
         shown += format_prints(outcome.question.calls, trace.bounds, trace.schedule)
     yield from report.arrange_report(heading, [verdict, *warning_lines(outcome.warnings)], shown)
-    yield from _format_other_verdicts(outcome)
-
-
-def _format_long_violation(outcome: ProofFindings, long_runs: LongRuns) -> Iterator[str | Text]:
-    for name, violation in long_runs.violations.items():
-        run = long_runs.find_run(name)
-        yield f"violated: {name}; in a long run ({run.workload}) of {run}"
-        yield f"  {violation}"
-        if violation.cause:
-            yield f"  {violation.cause}"
-    yield "there is no counterexample to show: the run does not fit into a trace, or its recording was stopped"
     yield from _format_other_verdicts(outcome)
 
 
@@ -284,7 +270,7 @@ def _format_trusted_base(outcome: ProofFindings) -> Iterator[str]:
 def _format_long_runs(outcome: ProofFindings) -> Iterator[str]:
     if outcome.long_runs:
         yield "\nlong runs of the Python model, without Z3, found no violation"
-        yield from (f"  {line}" for line in outcome.long_runs.lines())
+        yield from (f"  {line}" for line in format_long_runs(outcome.long_runs))
 
 
 def _format_searches(outcome: ProofFindings) -> Iterator[str]:

@@ -2,7 +2,7 @@
 
 `_ProofAttempt.run` goes through these stages:
 
-1. Model-check a small bound, and take a few short runs beyond it, to find simple bugs first.
+1. Model-check a small bound, and take the small samples beyond it, to find simple bugs first.
 2. Try each strategy (strategies.py): let it propose an invariant, check that, and test it without Z3 (trial.py).
 3. If a property stays open, or the model is refused, search larger runs for a counterexample.
 
@@ -81,7 +81,6 @@ def prove_model(
     has_default_bound: bool = False,
     takes_samples: bool = False,
     also_sought: Sequence[str | UserProperty] = (),
-    records_long_run: bool = True,
 ) -> Outcome:
     """Prove the problem's properties, and CausalOrder if the model claims it, for any number of processes and messages.
 
@@ -94,11 +93,10 @@ def prove_model(
     - `may_lower_sends` gives the searches fewer sends if relays or crashes make them large.
     - `keep_induction` keeps the samples and the search, which are large, in the outcome, for `explain_outcome`.
     - `tests_refused` searches for a counterexample even if the model cannot be translated.
-    - `tests_open` searches for one if a property stays open, and for a blocked sender if one is proved.
+    - `tests_open` searches for one if a property stays open, and for a blocked sender in any case.
     - `has_default_bound` lets that search cover all that a plain `precede check` does.
-    - With `takes_samples`, the runs that `precede check` samples beyond its bound come before the proof.
+    - With `takes_samples`, the small sizes of the samples beyond the bound come before the proof.
     - `also_sought` are properties that are only searched, and get a verdict if they are violated.
-    - Without `records_long_run`, a violation in a long run gets no trace.
 
     Raises UsageError for assumptions or properties that no proof covers, and the errors of a model or a property.
     """
@@ -113,7 +111,7 @@ def prove_model(
     time_limit = nullcontext() if seconds is None else poll_stuck_calls(lambda _: searches.seconds_left())
     is_refusal_final = False
     try:
-        with time_limit, closing(searches.background):
+        with time_limit, closing(searches.long_runs):
             try:
                 with ignoring_bookkeeping() as attempt.bookkeeping:
                     attempt.run(may_lower_sends, tests_open, takes_samples)
@@ -124,12 +122,9 @@ def prove_model(
             is_refusal_final = True
             if tests_refused and outcome.verdict == Verdict.UNSUPPORTED and not outcome.stopped:
                 searches.test_refused_model()
-            searches.record_short_runs()
-            if records_long_run:
-                searches.record_long_run()
     except (TimeoutError, KeyboardInterrupt) as stop:
         outcome.stopped = TIMED_OUT if isinstance(stop, TimeoutError) else INTERRUPTED
-        searches.record_short_runs()
+    searches.record_long_runs()
     if outcome.violated or not is_refusal_final:  # one theory may have refused while another was still being tried
         outcome.outside = None
     if not keep_induction:
@@ -173,6 +168,7 @@ class _ProofAttempt:
     def run(self, may_lower_sends: bool = False, tests_open: bool = True, takes_samples: bool = False) -> None:
         """Model-check the small bound, keep the best outcome of the strategies, then search larger runs."""
         outcome = self.outcome
+        self.searches.start_long_runs()
         # Creating a strategy translates the model, so they are made on demand. `lookahead` peeks without using one up.
         strategies, lookahead = tee(self._all_strategies())
         properties = [*self.problem.properties, *(hint for hint in self.hints if hint.name not in outcome.names)]
@@ -186,35 +182,32 @@ class _ProofAttempt:
             first = next((strategy for strategy in lookahead if not isinstance(strategy, Unsupported)), None)
             if first is None and (obstacle := next(strategies, None)):  # no proof can follow: report why
                 if takes_samples:  # they also show if the model is made for one size, with which it may be translated
-                    self.searches.take_samples()
-                if not outcome.violated:
+                    self.searches.take_short_samples()
+                if not self.searches.long_runs.violated:
                     StrategyTrial(self.searches, self.hints).run(obstacle)
                 return
             bounded = self._continue_large_check(bounded, properties, first, may_lower_sends)
         self.searches.record_bounded_check(bounded)
         if not outcome.holds_within_bound:
             return
-        self.searches.run_short()
-        refuted = self.searches.short_runs.violations
-        if CAUSAL_ORDER.name in refuted or refuted.keys() >= set(outcome.names):  # then nothing is left to prove
+        if takes_samples:
+            self.searches.take_short_samples()
+        refuted = self.searches.long_runs.violated
+        # After another property of the theorem, CausalOrder is still worth its proof.
+        if refuted and (CAUSAL_ORDER.name in refuted or not set(refuted) < set(outcome.names)):
             outcome.reasons = dict.fromkeys(refuted, REFUTED_EARLY)
-            return
-        if takes_samples and not refuted:
-            self.searches.take_samples()
-        if outcome.violated:
             return
         if unprovable:
             raise unprovable
         if self.problem.bounds.self_addressed == "at-send":
             self._prove_with_late_own_copies()
         else:
-            self.searches.start_background_runs()
             self._try_strategies(strategies)
         if self.is_lemma_refuted:
             self._explain_refuted_lemma()
         if tests_open:
             self._search_counterexample()
-            self._search_blocked_sender()
+            self.searches.finish_long_runs()
 
     def _prove_with_late_own_copies(self) -> None:
         """Prove the model under `--self network`. Its runs include those in which each own copy is received at once."""
@@ -326,7 +319,3 @@ class _ProofAttempt:
     def _search_counterexample(self) -> None:
         if self.outcome.verdict == Verdict.OPEN and not self.outcome.stopped:
             self.searches.find_counterexample()
-
-    def _search_blocked_sender(self) -> None:
-        if self.outcome.proved and not self.outcome.violated and not self.outcome.stopped:
-            self.searches.find_blocked_sender()

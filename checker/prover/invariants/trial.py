@@ -17,18 +17,14 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import (
-    AGREEMENT,
     CAUSAL_ORDER,
-    DELIVERY,
     FIFO_ORDER,
     MINIMALITY,
-    NO_NEEDLESS_DELAY,
 )
 from precede.checker.render.report import explain_incomplete
 from precede.checker.support.verdicts import Verdict, require_evidence
 from precede.models import Packet
 from precede.proofs.framework.solver import defer_signals
-from ..long_runs.result import STUCK_CALL
 from ..smtlib import Query
 from ..trusted.proof_checker import InvalidProof, ProofChecker
 from ..trusted.requirements import translate_requirements
@@ -49,8 +45,6 @@ from .order_free import OrderFreeStrategy
 from .report import INTERNAL_ERROR
 from .searches import Searches, with_bounds
 
-NEED_TERMINATION = (DELIVERY.name, AGREEMENT.name, NO_NEEDLESS_DELAY.name)
-"""The properties that are false of a model whose call does not return."""
 NOT_FOR_SIGNALS = (
     "proved of packets, but not of signals; to leave these out, begin with `if isinstance(packet, Signal): return True`"
 )
@@ -172,27 +166,18 @@ class StrategyTrial:
     def _holds_in_long_runs(self, proved: Sequence[str]) -> bool:
         """Test the properties and the auxiliary lemma that Z3 proved on the Python model, far beyond the bound."""
         items = {property_name(item): item for item in self.problem.properties}
-        self.searches.run_long([items.get(name, name) for name in proved], proved)
+        self.searches.test_in_long_runs([items.get(name, name) for name in proved])
         return not self.outcome.violated and not self.outcome.stopped
 
     def _record_proof(self, strategy: Strategy[Any], proved: list[str], invariant: list[Conjunct]) -> None:
         """Record the proved properties, except those that a last check withdraws; none if that is interrupted."""
         try:
             self.outcome.proved, self.outcome.invariant = proved, invariant
-            self._withdraw_if_stuck()
             self._withdraw_if_vacuous()
             self._withdraw_if_about_signals(strategy)
         except BaseException:
             self.outcome.proved, self.outcome.invariant = [], []
             raise
-
-    def _withdraw_if_stuck(self) -> None:
-        """Leave open what needs every call to return, if one did not in the long runs. A proof may only assume that."""
-        outcome = self.outcome
-        if outcome.long_runs and outcome.long_runs.has_stuck_call:
-            withdrawn = [name for name in outcome.proved if name in NEED_TERMINATION]
-            outcome.proved = [name for name in outcome.proved if name not in withdrawn]
-            outcome.reasons |= dict.fromkeys(withdrawn, f"{STUCK_CALL} in a long run; --effort waits longer")
 
     def _withdraw_if_vacuous(self) -> None:
         """Leave open a property of which no concrete run had an instance. Its proof would say nothing."""

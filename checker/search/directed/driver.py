@@ -24,11 +24,9 @@ from precede.checker.core.trace import Trace
 from precede.checker.core.vacuity import REQUIRED_EVENTS, explain_vacuity
 from precede.checker.render.report import arrange_report, describe_bounds, format_table, format_violated
 from precede.checker.render.run_report import counterexample_lines
-from precede.checker.support.errors import ModelError, PropertyError
 from precede.checker.support.formats import SEEK
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, append_restrictions, verdict_exit_code
-from .failure_shrinking import shrink_failure
 from .minimization import record_found_run
 from .search import Discovery, GuidedSearch, SearchStatistics
 from .shrinking import Shrinker
@@ -56,12 +54,13 @@ def find_violations(
 
     def take_runs() -> GuidedSearch:
         search = GuidedSearch(loaded, bounds, properties, seed)
-        try:
-            search.run(runs, seconds, on_text, ends_early)
-        except (ModelError, PropertyError) as error:
-            with LimitMonitor(Limits(), None) as watch:
-                failure = shrink_failure(error, properties, watch.is_interrupted)
-            raise failure from failure.__cause__
+        stats = search.statistics
+
+        def show_rate() -> None:
+            on_text(f"{stats.runs:,} runs, {stats.steps:,} steps, {stats.runs / (watch.seconds or 1):,.0f} runs/s")
+
+        with LimitMonitor(Limits(seconds=seconds), None) as watch:
+            search.run(runs, watch, show_rate, ends_early)
         return search
 
     program = loaded.model if isinstance(loaded.model, ExternalProgram) else None

@@ -25,7 +25,7 @@ def shrink_failure(
     error: Failure,
     properties: tuple[str | UserProperty, ...],
     should_stop: Callable[[], bool],
-    fixed_calls: CachedCalls | None = None,
+    fewest_processes: int = 2,
     max_steps: float = inf,
 ) -> Failure:
     """Return the same failure with a locally minimal run as its `report`, or else `error` itself.
@@ -33,12 +33,14 @@ def shrink_failure(
     The run to a call that does not return stays as it is, since each candidate would have to wait for that call.
     """
     report = error.report
-    if not isinstance(report, FailingRun) or report.start.calls.program or isinstance(error.__cause__, CallStopped):
+    if not isinstance(report, FailingRun) or report.start is None or report.start.calls.program:
+        return error
+    if isinstance(error.__cause__, CallStopped):
         return error
     loaded = report.start.calls.loaded
     shrinker = _FailureShrinker(
-        loaded, NO_FAILURE_PROPERTY, should_stop, fixed_calls=fixed_calls, max_steps=max_steps, properties=properties,
-        error=error,
+        loaded, NO_FAILURE_PROPERTY, should_stop, max_steps=max_steps, fewest_processes=fewest_processes,
+        properties=properties, error=error,
     )  # fmt: skip
     try:
         run = shrinker.shrink(shrinker.replay(report.start.bounds, report.bare_trace.schedule))
@@ -56,13 +58,13 @@ class _FailureShrinker(Shrinker):
 
     def _replay_script(self, bounds: Bounds, script: Script, lasso: bool) -> ViolatingRun | None:
         try:
-            resolver = IntentResolver(Run(self.fixed_calls or self._calls_for(bounds), bounds))
+            resolver = IntentResolver(Run(self._calls_for(bounds), bounds))
         except PrecedeError:  # the model may refuse this number of processes
             return None
         try:
             self._execute(resolver, script)
         except (ModelError, PropertyError) as raised:
-            if _identify(raised) == _identify(self.error):
+            if identify_failure(raised) == identify_failure(self.error):
                 return resolver.executed_run()
         return None
 
@@ -86,7 +88,7 @@ class _FailureShrinker(Shrinker):
         return current._replace(bounds=bounds)
 
 
-def _identify(error: Failure) -> object:
+def identify_failure(error: PrecedeError) -> object:
     """Return the type and the line of an exception; for a broken contract, the message without its numbers."""
     cause = error.__cause__
     if cause is None or cause.__traceback__ is None:

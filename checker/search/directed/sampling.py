@@ -58,22 +58,20 @@ def search_randomly(problem: Problem, on_progress: OnProgress = None) -> Result:
     calls, options, counts = problem.calls, problem.search, _DistinctCounts()
     checked = tuple(item for item in problem.properties if item != MINIMALITY.name or calls.has_facts())
     search = GuidedSearch(calls.loaded, problem.bounds, checked, options.seed, problem.scenario, counts.add_step)
-    stats, refuses_sends = search.statistics, False
+    stats = search.statistics
+
+    def report_progress() -> None:
+        if calls.program or stats.runs % RUNS_PER_REPORT == 1:
+            watch.must_stop(0, stats.steps, 0, stats.depth)
+
     with LimitMonitor(problem.limits or Limits(), on_progress) as watch:
-        with record_early_stop(watch):
-            for walk in search.take_runs(options.walks, watch, options.ends_early):
-                refuses_sends |= walk.has_refused_send
-                if calls.program or stats.runs % RUNS_PER_REPORT == 1:
-                    watch.must_stop(0, stats.steps, 0, stats.depth)
+        search.run(options.walks, watch, report_progress, options.ends_early, problem.bounds.processes)
         violations = {name: report_property(search, name, watch) for name in stats.found}
-    if search.is_decided:
-        stopped = "every requested property is decided"
-    elif stats.runs < options.walks:
-        stopped = ENDED_EARLY
-    else:
-        stopped = f"all {stats.runs:,} random walks are taken: evidence, not proof"
+    stopped = watch.reason or stats.stopped or "every requested property is decided"
+    if not (watch.reason or search.is_decided) and stats.runs == options.walks:
+        stopped += ": evidence, not proof"
     result = _build_result(problem, search, violations, counts)
-    return replace(result, stopped=watch.reason or stopped, seconds=watch.seconds, refuses_sends=refuses_sends)
+    return replace(result, stopped=stopped, seconds=watch.seconds, refuses_sends=stats.refuses_sends)
 
 
 def report_property(search: GuidedSearch, name: str, watch: LimitMonitor) -> PropertyResult:

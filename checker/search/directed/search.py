@@ -4,15 +4,14 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from math import inf
 from random import Random
 from typing import Any
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.limits import LimitMonitor, Limits
+from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.loading import LoadedModel
-from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import IMPLIED_SEND_PROGRESS, list_sought, violation_exit_code
 from precede.checker.core.result import Counterexample, EventCounts, Schedule, SendEvent
@@ -34,6 +33,8 @@ STEPS_AFTER_VIOLATION = 1_500
 """A search that ends early takes this many more steps, under half a second: one bug often violates two properties."""
 STEPS_AFTER_MISSING_DELIVERY = 20_000
 """Or this many, with faults: one that loses a message can often cause a wrong delivery, which decides the exit code."""
+MAX_FULLY_SHRUNK_STEPS, LONG_SHRINKING_STEPS = 200, 20_000
+"""To try all reductions takes cubic time. So all replays of a longer run together get only so many steps."""
 ENDED_EARLY = "a violation was found; --property searches for one that is left open"
 
 
@@ -59,6 +60,7 @@ class SearchStatistics:
     most_sends: int = 0  # of one run
     sends: int = 0
     deliveries: int = 0
+    refuses_sends: bool = False
     seconds: float = 0.0
     stopped: str = ""  # why the search ended; empty if every property is violated
     found: dict[str, Discovery] = field(default_factory=dict)
@@ -69,8 +71,7 @@ class SearchStatistics:
 class GuidedSearch:
     """One random search. For a given seed, the i-th run is always the same, whatever the limits.
 
-    If `on_step` is given, it sees every step, and so all runs have the reference semantics. Without `calls`, those of
-    the model are cached.
+    If `on_step` is given, it sees every step, and so all runs have the reference semantics.
     """
 
     def __init__(
@@ -81,10 +82,9 @@ class GuidedSearch:
         seed: int | str = 0,
         scenario: Scenario | None = None,
         on_step: OnStep | None = None,
-        calls: ModelCalls | None = None,
     ) -> None:
         self.bounds, self._scenario, self._on_step = bounds, scenario, on_step
-        self.calls = calls or CachedCalls(loaded, bounds)
+        self.calls = CachedCalls(loaded, bounds)
         self.seed = seed
         self.statistics = SearchStatistics()
         self.shrunk: dict[str, Schedule] = {}
@@ -94,8 +94,6 @@ class GuidedSearch:
         self._sought = list_sought(self._undecided)
         self._shared_steps: dict[Any, Any] = {}
         self.last_step = inf  # at which the search may end; see `end_soon`
-        self.owed_sends = inf
-        """`IMPLIED_SEND_PROGRESS` lets the model refuse once a run has so many sends."""
 
     @property
     def is_decided(self) -> bool:
@@ -119,26 +117,28 @@ class GuidedSearch:
         return tuple(item for item in self._undecided.values() if item is not IMPLIED_SEND_PROGRESS)
 
     def run(
-        self,
-        runs: int,
-        seconds: float | None = None,
-        on_text: Callable[[str], None] = lambda text: None,
-        ends_early: bool = False,
-    ) -> SearchStatistics:
-        """Search until every property is violated, `runs` runs are done, time is up or the user presses Ctrl-C.
+        self, runs: int, watch: LimitMonitor, on_run: Callable[[], None], ends_early: bool, fewest_processes: int = 2
+    ) -> None:
+        """Search until every property is violated, `runs` runs are done, or `watch` ends it. `on_run` follows each.
 
-        With `ends_early`, the search also ends soon after a violation, unless that is a shallow one of Delivery.
+        This drives `--search random` and `--search directed`. With `ends_early`, the search also ends soon after a
+        violation, unless that is a shallow one of Delivery. Raises the error of the model or a property, with a run
+        that is shrunk to no fewer than `fewest_processes`.
         """
+        from .failure_shrinking import shrink_failure
+
         stats = self.statistics
-        with LimitMonitor(Limits(seconds=seconds), None) as watch:
+        try:
             with record_early_stop(watch):
                 for _ in self.take_runs(runs, watch, ends_early):
-                    rate = stats.runs / watch.seconds if watch.seconds else 0
-                    on_text(f"{stats.runs:,} runs, {stats.steps:,} steps, {rate:,.0f} runs/s")
-            stats.seconds = watch.seconds
+                    on_run()
+        except (ModelError, PropertyError) as error:
+            if self._scenario is not None:  # a smaller run would not follow it
+                raise
+            failure = shrink_failure(error, tuple(self._properties.values()), watch.is_interrupted, fewest_processes)
+            raise failure from failure.__cause__
         ending = ENDED_EARLY if stats.runs < runs else f"all {stats.runs:,} runs are done"
-        stats.stopped = watch.reason or ("" if self.is_decided else ending)
-        return stats
+        stats.seconds, stats.stopped = watch.seconds, watch.reason or ("" if self.is_decided else ending)
 
     def take_runs(self, runs: float, watch: LimitMonitor, ends_early: bool) -> Iterator[Walk]:
         """Take the runs of `run` under the caller's monitor, and yield each once it is counted.
@@ -165,6 +165,7 @@ class GuidedSearch:
 
     def shrink(self, name: str, watch: LimitMonitor) -> Schedule:
         """Return the run that violates a property, shrunk within the bounds, as far as `watch` allows."""
+        from .reductions import LONG_RUN_REDUCTIONS
         from .shrinking import Shrinker
 
         if name not in self.shrunk:
@@ -172,6 +173,8 @@ class GuidedSearch:
             if self._scenario is None:  # a smaller run would not follow it
                 item = self._properties[name]
                 shrinker = Shrinker(self.calls.loaded, item, watch.is_interrupted, fixed_calls=self.calls)
+                if len(schedule) > MAX_FULLY_SHRUNK_STEPS:
+                    shrinker = replace(shrinker, reductions=LONG_RUN_REDUCTIONS, max_steps=LONG_SHRINKING_STEPS)
                 with self.calls.marks_apart():
                     self.shrunk[name] = shrinker.shrink(shrinker.replay(self.bounds, schedule)).schedule
         return self.shrunk[name]
@@ -189,8 +192,7 @@ class GuidedSearch:
 
     def free_caches(self) -> None:
         """Free the memory that only saves calls of the model."""
-        if isinstance(self.calls, CachedCalls):
-            self.calls.clear()
+        self.calls.clear()
         self._shared_steps.clear()
 
     def _run_once(self, watch: LimitMonitor) -> Walk:
@@ -220,7 +222,9 @@ class GuidedSearch:
         """Take the steps that the seed has for the next run. Raises the failure of the model or a property."""
         number = self.statistics.runs + 1
         properties = self._list_monitored()
-        walk = self._plan_walk(run, Monitor(properties), number, Random(f"{self.seed} {number}"))
+        rng = Random(f"{self.seed} {number}")
+        biases = draw_biases(self.bounds, rng, list_own_steps(self.calls), number)
+        walk = Walk(run, Monitor(properties), biases, rng, self._on_step)
         try:
             walk.execute()
         except ImpureModel, UnknownMessage:
@@ -230,20 +234,14 @@ class GuidedSearch:
             failure = replay_failure(self.calls, self.bounds, self._scenario, properties, schedule, error)
             raise failure from failure.__cause__
         if walk.blocked_after is not None and IMPLIED_SEND_PROGRESS in self._undecided:
-            sends = sum(isinstance(event, SendEvent) for event in walk.schedule[: walk.blocked_after])
-            if sends < self.owed_sends:
-                walk.violations.setdefault(IMPLIED_SEND_PROGRESS, walk.blocked_after)
+            walk.violations.setdefault(IMPLIED_SEND_PROGRESS, walk.blocked_after)
         return walk
-
-    def _plan_walk(self, run: Run, monitor: Monitor, number: int, rng: Random) -> Walk:
-        """Return the walk for the run with this `number`, before its first step."""
-        biases = draw_biases(self.bounds, rng, list_own_steps(self.calls), number)
-        return Walk(run, monitor, biases, rng, self._on_step)
 
     def _count_events(self, walk: Walk) -> None:
         """Add a run's events to the statistics, and the instances of the properties that it has checked."""
         stats, monitor = self.statistics, walk.monitor
         events = EventCounts(walk.sends, walk.deliveries, len(walk.schedule))
+        stats.refuses_sends |= walk.has_refused_send
         stats.sends += events.sends
         stats.deliveries += events.deliveries
         stats.steps += events.steps

@@ -59,6 +59,7 @@ class Shrinker:
     fixed_calls: ModelCalls | None = None  # if given, all candidates use these, and so keep their processes
     reductions: tuple[Reduction, ...] = REDUCTIONS
     max_steps: float = inf  # of all replays together
+    fewest_processes: int = 2
 
     def __post_init__(self) -> None:
         self.property = property_name(self.item)
@@ -117,7 +118,8 @@ class Shrinker:
 
     def _try_candidate(self, current: ViolatingRun, bounds: Bounds, script: Script) -> ViolatingRun | None:
         """Return the candidate's run if it violates the property and is smaller than `current`."""
-        if (self.fixed_calls or self.loaded.size) and bounds.processes != current.bounds.processes:
+        fewest = current.bounds.processes if self.fixed_calls or self.loaded.size else self.fewest_processes
+        if bounds.processes < fewest:
             return None
         self.tried += 1
         self.steps += len(script)

@@ -96,15 +96,10 @@ def list_own_steps(calls: ModelCalls) -> list[str]:
     return ["signal"] * has_signals + ["internal"] * has_internal_steps
 
 
-def draw_biases(
-    bounds: Bounds, rng: Random, own_steps: Sequence[str] = (), number: int = 1, uses_bound: bool = False
-) -> Biases:
-    """Draw the rules of the run with this `number`, for a model with these `own_steps`.
-
-    It has all the sends of the bound if it `uses_bound`, and else by chance.
-    """
+def draw_biases(bounds: Bounds, rng: Random, own_steps: Sequence[str] = (), number: int = 1) -> Biases:
+    """Draw the rules of the run with this `number`, for a model with these `own_steps`."""
     processes = range(1, bounds.processes + 1)
-    uses_bound |= rng.random() < (0.7 if bounds.sends <= LONG_RUN_SENDS else 0.2)
+    uses_bound = rng.random() < (0.7 if bounds.sends <= LONG_RUN_SENDS else 0.2)
     sends = bounds.sends if uses_bound else rng.randint(min(2, bounds.sends), bounds.sends)
     members = tuple(rng.sample(processes, len(processes) if rng.random() < 0.8 else rng.randint(2, len(processes))))
     warm_up = rng.choice((0, 0, rng.randrange(max(1, sends - 1))))
@@ -215,24 +210,20 @@ class Walk:
             biases = biases._replace(sends=bounds.sends, members=tuple(run.processes))
         self.run, self.monitor = run, monitor
         self._rng, self._on_step = rng, on_step
-        self._max_steps: float = MAX_STEPS + bounds.sends * bounds.processes
+        self._max_steps = MAX_STEPS + bounds.sends * bounds.processes
         self._has_internal_steps = "internal" in list_own_steps(run.calls)
-        self._begin_round(biases)
+        self._biases = biases
+        self._moments = list(biases.moments)  # those that have yet to happen
+        self._withheld: set[int | str] = set() if biases.is_prompt else {"late"}  # packets by number, and kinds of step
         # What has happened, for the caller:
         self.schedule: list[Event] = []
         self.violations = dict.fromkeys(monitor.wrong_at_start(run), 0)  # by property: the steps up to it
+        self.senders: list[int] = []  # of each send
         self.deliveries = 0
         self.has_refused_send = False  # whether the model may have refused one
         self.blocked_after: int | None = None  # the steps up to a refusal in a quiescent state
         self._last_dests: frozenset[int] = frozenset()
         self._steps_since_send = 0
-
-    def _begin_round(self, biases: Biases) -> None:
-        """Follow these biases from now on. Only a walk of `rounds` changes them."""
-        self._biases = biases
-        self._moments = list(biases.moments)  # those that have yet to happen
-        self._withheld: set[int | str] = set() if biases.is_prompt else {"late"}  # packets by number, and kinds of step
-        self.senders: list[int] = []  # of each send of the round
 
     @property
     def sends(self) -> int:

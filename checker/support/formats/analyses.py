@@ -250,6 +250,7 @@ ASSUMPTIONS = Format(
         "cells[].trace_length": (int | None, "steps of its counterexample, or null"),
         "cells[].loop": (bool, "whether the counterexample is a run that goes on for ever"),
         "cells[].note": (str, "what else is violated or undecided, or why there is no verdict; may be empty"),
+        "cells[].beyond": (Added[bool], "whether only a sampled run beyond the bound violates it; `note` has its size"),
         "cells[].warning": (NotRequired[str], "only in releases up to 0.15: that a sender can be blocked"),
     },
 )
@@ -260,6 +261,10 @@ COMPARE = Format(
     {
         **compared_model_fields("a"),
         **compared_model_fields("b"),
+        **{
+            f"{side}.refutation": (Added[str | None], "if no delivery differs: how a sampled run of it fails; or null")
+            for side in "ab"
+        },
         **BOUNDS_FIELDS,
         "complete": (bool, "whether all runs that both allow were explored, within the bound"),
         "stopped": (str | None, "what stopped the search; null when it is complete"),

@@ -15,12 +15,12 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
+from precede.checker.core.code.model_code import ModelCode
 from precede.checker.core.loading.user_code import raise_if_stop
 from precede.checker.core.model_calls.code_analysis.single_calls import remove_patch
 from precede.checker.core.model_calls.snapshots import PureModel, copy_each
 from precede.checker.imports.scope import user_code_lock
 from precede.models import Message, Model, Packet, Step
-from ...long_runs.model_code import ModelCode
 from ...trusted.symexec.encoding.concrete import field_values, to_immutable
 from ...trusted.symexec.translation.delta_encoding import DecodingModel, clear_decoded_values
 from ...trusted.symexec.translation.handlers import SymbolicProtocol

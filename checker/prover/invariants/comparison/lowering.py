@@ -21,13 +21,13 @@ from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
 from precede.checker.core.code.bytecode import restore_code
+from precede.checker.core.code.model_code import ModelCode
 from precede.checker.core.code.reach import CACHED_FUNCTION, NamedCode, may_be_model_module
 from precede.checker.core.code.source import MissingSource, compile_quietly, read_source
 from precede.checker.core.model_calls.code_analysis.single_calls import remove_patch
 from precede.checker.imports.scope import user_code_lock
 from precede.models import Model
 from precede.models.attribute_uses import nested_code
-from ...long_runs.model_code import ModelCode
 from ...trusted.symexec.errors import Unsupported
 from ...trusted.symexec.translation.delta_encoding import clear_decoded_values
 from .calls import Call, Encoding

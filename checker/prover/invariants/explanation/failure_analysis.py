@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from itertools import product
 
-from ...long_runs.model_code import MAX_BITS
+from precede.checker.core.code.model_code import MAX_BITS
 from ...notation.variables import Variable
 from ...trusted.smt import terms as smt
 from ...trusted.smt.terms import INT, Symbol, Term

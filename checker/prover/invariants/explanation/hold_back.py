@@ -12,11 +12,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from copy import copy
 from typing import Any
 
+from precede.checker.core.code.model_code import ModelCode
 from precede.checker.core.code.reach import HANDLERS
 from precede.checker.core.code.source import list_definitions
 from precede.checker.core.problem import Problem
 from precede.models import Model, Packet, Step
-from ...long_runs.model_code import ModelCode
 from ...trusted.symexec.errors import NOT_COVERED, RESTART, Location, Unsupported, UnsupportedName, source_location
 from ...trusted.symexec.obstacles import STORES_INPUT, add_other_obstacles, suggest_loop_remedy
 from ...trusted.symexec.translation.algorithm import translate_direct

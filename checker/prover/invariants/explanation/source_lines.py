@@ -14,11 +14,11 @@ from collections.abc import Iterator
 from types import CodeType
 from typing import Any, NamedTuple
 
+from precede.checker.core.code.model_code import MAX_BITS, ModelCode
 from precede.checker.core.code.source import find_first_line, list_definitions
 from precede.checker.support.notebook_cells import name_source
 from precede.models import Model
 from precede.models.introspection import list_instructions
-from ...long_runs.model_code import MAX_BITS, ModelCode
 
 Location = tuple[str, int]
 """A file and a line."""

@@ -20,11 +20,10 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.result import Event, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
-from precede.checker.support.signals import stop_listener
+from precede.checker.core.trace.plan import describe_plan
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict
 from precede.models import Message, Model, Packet, Step
-from ...long_runs import run_long
 from ...trusted.symexec.translation.rule_model import RuleModel
 from ..searches import Searches
 from .buffer_search import Field, extract_contents, list_fields
@@ -141,9 +140,7 @@ class RuleComparison:
         self._differences: list[str] = []
         agreement = UserProperty("agreement with the rule", "state", frozenset({"state"}), self._agrees)
         self._problem = replace(with_model(problem, paired, problem.bounds.without_faults()), properties=(agreement,))
-        if searches.can_simulate():
-            stop_listener()  # the attempt to prove the whole model has started it
-            searches.background.start(self._problem, searches.effort)
+        searches.long_runs.start(self._problem)
 
     def _agrees(self, state: PairedState) -> bool:
         if state.difference:
@@ -153,7 +150,7 @@ class RuleComparison:
     def finish(self, result: RuleResult) -> None:
         """Enter in the result how far the model agrees with its rule, or a run in which they differ."""
         self._compare_within_bound(result)
-        if not result.difference and self._searches.can_simulate():
+        if not result.difference:
             self._compare_in_long_runs(result)
 
     def _compare_within_bound(self, result: RuleResult) -> None:
@@ -173,14 +170,13 @@ class RuleComparison:
         result.agrees_within = problem.bounds
 
     def _compare_in_long_runs(self, result: RuleResult) -> None:
-        problem, searches = self._problem, self._searches
-        runs = searches.background.wait_for_clean_runs(problem.properties)
-        if runs is None:
-            runs = run_long(problem.calls, problem.properties, searches.effort, searches.report_progress)
-        result.long_runs = [run for run in runs.runs if not run.violated]
-        if runs.violation:
-            events = list(_describe(runs.schedule))
-            result.difference = Difference(self._differences[0], runs.violating_run.processes, events)
+        result.long_runs = samples = self._searches.long_runs.take(self._problem, self._searches.on_text)
+        if trace := samples.violation:
+            events = describe_plan(trace.plan) if trace.plan else _describe(trace.schedule)
+            result.difference = Difference(self._differences[-1], trace.bounds.processes, list(events))
+        elif unreached := samples.list_unreached(as_backlog=True):
+            # The rule's proof does not cover the buffer's code, which may have a capacity of that size.
+            result.uncompared = f"no run had a backlog as large as the model's number {unreached[0]:,}"
 
 
 def _describe(schedule: Iterable[Event]) -> Iterator[str]:

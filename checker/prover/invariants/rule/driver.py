@@ -56,7 +56,7 @@ def prove_rule(
     searches.also_sought = also_sought
     try:
         time_limit = nullcontext() if seconds is None else poll_stuck_calls(lambda _: searches.seconds_left())
-        with time_limit, closing(searches.background):
+        with time_limit, closing(searches.long_runs):
             _prove_and_compare(searches, hints, flags)
     except (TimeoutError, KeyboardInterrupt) as stop:
         outcome.stopped = TIMED_OUT if isinstance(stop, TimeoutError) else INTERRUPTED
@@ -148,8 +148,8 @@ def _prove_and_compare(searches: Searches, hints: Sequence[UserProperty], flags:
 def _prove(searches: Searches, problem: Problem, names: tuple[str, ...], hints: Sequence[UserProperty]) -> Outcome:
     return prove_model(
         replace(problem, properties=names), hints, seeds=searches.outcome.seeds, effort=searches.effort,
-        seconds=searches.seconds_left(), on_text=searches.on_text, tests_open=False, records_long_run=False,
-        keep_induction=True, also_sought=searches.also_sought,
+        seconds=searches.seconds_left(), on_text=searches.on_text, tests_open=False, keep_induction=True,
+        also_sought=searches.also_sought,
     )  # fmt: skip
 
 

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.render.report import describe_proof_scope
+from precede.checker.search.beyond.result import Samples
 from precede.checker.support.progress import counted
-from ...long_runs.result import RunSize
 
 if TYPE_CHECKING:
     from ..findings import ProofFindings
@@ -45,7 +45,7 @@ class RuleResult:
     direct_model: str | None = None  # how to write the proved rule as a model of its own
     skipped: list[str] = field(default_factory=list)  # the other fields that are not compared with the rule's
     agrees_within: Bounds | None = None  # set once all runs within this bound have shown no difference
-    long_runs: list[RunSize] = field(default_factory=list)  # those without a difference
+    long_runs: Samples | None = None
     difference: Difference | None = None
     uncompared: str | None = None  # why the comparison did not end
 
@@ -80,8 +80,7 @@ class RuleResult:
         elif self.uncompared:
             yield f"  the comparison is incomplete: {self.uncompared}"
         elif self.long_runs:
-            longest = max(run.messages for run in self.long_runs)
-            yield f"  it also agrees in {counted(len(self.long_runs), 'random run')} of up to {longest:,} messages"
+            yield f"  it also agrees in {self.long_runs.describe_runs()}"
         if self.skipped and self.agrees_within:
             yield f"  not compared with the rule's state: {', '.join(self.skipped)}"
 
@@ -99,6 +98,7 @@ class RuleResult:
         """Return the field `rule` of a theorem."""
         proof, bounds = self.proof, self.agrees_within
         invariant = proof.invariant if proof is not None else []
+        agreeing = [sample for sample in self.long_runs.taken if not sample.failing] if self.long_runs else []
         return {
             "buffer": self.buffer,
             "proved": proof.proved if proof is not None else [],
@@ -109,7 +109,7 @@ class RuleResult:
             "hypotheses": proof.hypotheses if proof is not None else [],
             "agrees": self.agrees,
             "agrees_within": bounds and {"processes": bounds.processes, "sends": bounds.sends},
-            "long_runs": [{"processes": run.processes, "messages": run.messages} for run in self.long_runs],
+            "long_runs": [{"processes": one.size.processes, "messages": one.sends} for one in agreeing],
             "skipped_fields": self.skipped,
             "difference": self.difference and self.difference._asdict(),
         }

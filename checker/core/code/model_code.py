@@ -1,9 +1,4 @@
-"""Finds the functions and the integer constants of a model, by reading its bytecode and the objects that it refers to.
-
-A model is a user's Python class for a message-ordering algorithm, and `precede prove` tests it in long random runs. A
-bug behind `if number > 500` shows only in a run with over 500 messages, so the constants decide how large the runs are.
-The functions tell which lines the runs should reach. Finding too much only makes the runs larger than needed.
-"""
+"""Finds the functions and the integer constants of a model, by reading its bytecode and the objects that it refers to."""
 
 from __future__ import annotations
 
@@ -11,12 +6,12 @@ import dis
 from collections.abc import Iterable
 from types import CodeType, FunctionType
 
-from precede.checker.core.code.bytecode import get_code
-from precede.checker.core.code.reach import NamedCode, get_package, is_installed_file
 from precede.models.attribute_uses import nested_code
+from .bytecode import get_code
+from .reach import NamedCode, get_package, is_installed_file
 
 MAX_EXPONENT = 16
-"""No run has more than 2**16 messages, so larger powers of two are of no use."""
+"""The largest constant that is also taken for the exponent of a power of two."""
 MAX_BITS = 2000
 """A longer number is no count that a run could reach, and Python may refuse to print it (from 641 digits on)."""
 
@@ -26,7 +21,8 @@ class ModelCode:
 
     def __init__(self, roots: Iterable[object]) -> None:
         roots = list(roots)
-        found = NamedCode(roots)
+        self.named = found = NamedCode(roots)
+        """All that they reach, also in libraries."""
         own_packages = {get_package(getattr(root, "__module__", None) or "builtins") for root in roots} | {"precede"}
         self.definitions = [function for function in found.functions if _is_user_source(function, own_packages)]
         """The functions in the user's source files."""
@@ -35,8 +31,10 @@ class ModelCode:
         """Their code and that of their inner functions, without lambdas and comprehensions."""
         self.files = {code.co_filename for code in codes}
         numbers = (int(x) for x in found.values if isinstance(x, int) or (isinstance(x, float) and x.is_integer()))
-        self.constants = {abs(number) for number in numbers if number.bit_length() <= MAX_BITS}
+        self.literals = {abs(number) for number in numbers if number.bit_length() <= MAX_BITS}
         """The absolute values of the integers."""
+        self.constants = set(self.literals)
+        """Those, and the powers of two that the code may compute from them."""
         if any(map(_has_power, found.list_code())):  # such as 1 << BITS
             self.constants |= {2**bits for bits in self.constants if bits <= MAX_EXPONENT}
 
