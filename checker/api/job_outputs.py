@@ -25,6 +25,8 @@ OUTPUT_FILES = {
 """The kind of file that each keyword names, in every job that has it."""
 OTHER_OUTPUTS = ("output", "out", "into", "smt2", "traces", "trace_dir", "witnesses", "write_spec", "pages")
 """The keywords whose files only the job itself knows."""
+WATCHED_OUTPUTS = ("json", "trace", "html", "csv", "parquet", "traces", "trace_dir", "witnesses")
+"""The keywords whose earlier files could pass for the answer of a job that does not write them."""
 INPUT_FILES = ("file", "files", "logs", "known", "scenario", "baseline", "config", "spec")
 
 
@@ -42,7 +44,7 @@ def require_job_outputs(arguments: Mapping[str, Any], *further: Output) -> None:
 def guard_outputs(arguments: Mapping[str, Any], *further: Output) -> Iterator[None]:
     """Enclose the job of a Python function: do `require_job_outputs`, and later log the earlier files that it kept."""
     require_job_outputs(arguments, *further)
-    with report_earlier_files(*map(arguments.get, ("trace", "html", "traces", "trace_dir"))):
+    with report_earlier_files(*map(arguments.get, WATCHED_OUTPUTS)):
         yield
 
 

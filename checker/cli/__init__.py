@@ -13,6 +13,7 @@ import re
 import sys
 import warnings
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import cache
 from io import TextIOWrapper
 
@@ -22,15 +23,24 @@ from click.exceptions import NoArgsIsHelpError
 from precede.checker.core.job_scope import job_scope
 from precede.checker.core.loading.model_frames import limit_model_calls
 from precede.checker.support.dependencies import explain_missing_package
-from precede.checker.support.errors import USAGE, EnvironmentProblem, ModelError, PrecedeError, Stop, UnknownReading
+from precede.checker.support.earlier_files import EarlierFiles
+from precede.checker.support.errors import (
+    USAGE,
+    ConfigurationError,
+    EnvironmentProblem,
+    ModelError,
+    PrecedeError,
+    SpecificationError,
+    Stop,
+    UnknownReading,
+)
 from precede.checker.support.garbage_collection import JOB_THRESHOLDS
 from precede.checker.support.hooks import before_first_file, java_installers, notice_handlers
-from precede.checker.support.outputs import OutputRefused
+from precede.checker.support.outputs import new_folders
 from precede.checker.support.progress import wrap_for_terminal
 from precede.checker.support.signals import raise_on_termination
 from precede.checker.support.version import VERSION
 from .commands.check import check
-from .common.earlier_outputs import prepare_outputs, print_kept_files, restore_result
 from .common.install_offers import offer_java
 from .help.pages import GroupedCommands, improve_help
 from .supervisor import after_crash, fork_supervised, report_exit_code
@@ -38,6 +48,8 @@ from .supervisor import after_crash, fork_supervised, report_exit_code
 INTERRUPTED = 130
 BROKEN_PIPE = 141
 BUG = 70
+REFUSALS = (USAGE, SpecificationError.exit_code, ConfigurationError.exit_code, EnvironmentProblem.exit_code)
+"""The exit codes of a command that cannot be carried out as it is given."""
 
 OPTION_SYNONYMS = {
     "--sends": ("m", "message", "msg", "broadcast", "multicast"),
@@ -120,19 +132,32 @@ improve_help(check, "check")
 
 def run(arguments: Sequence[str] | None = None) -> int:
     """Run one command and return its exit code; an error becomes one line on standard error."""
-    earlier = prepare_outputs(sys.argv[1:] if arguments is None else arguments)
-    after_crash[:] = [lambda: print_kept_files(earlier)]
-    code = _run_command(arguments)
-    if code != USAGE:  # then no job has run
-        print_kept_files(earlier)
+    earlier = EarlierFiles()
+    new_folders.clear()
+    after_crash[:] = [lambda: _settle_earlier_files(earlier, ModelError.exit_code)]
+    code = _run_command(arguments, earlier)
+    _settle_earlier_files(earlier, code)
     return code
 
 
-def _run_command(arguments: Sequence[str] | None) -> int:
+def _settle_earlier_files(earlier: EarlierFiles, code: int) -> None:
+    """Leave all as it was after a refusal, and no earlier result after a job. Name the earlier outputs that remain."""
+    if code in REFUSALS:
+        for folder in reversed(new_folders):
+            with suppress(OSError):  # the job has written into it
+                folder.rmdir()
+    else:
+        earlier.delete_result()
+    if code != USAGE and (notice := earlier.describe_kept()) and sys.stderr is not None:
+        with suppress(OSError):
+            print(notice, file=sys.stderr)
+
+
+def _run_command(arguments: Sequence[str] | None, earlier: EarlierFiles) -> int:
     """Run a command and return its exit code. Turn each kind of exception into a message and an exit code."""
     try:
         with limit_model_calls(), job_scope():
-            code = cli.main(arguments, prog_name="precede", standalone_mode=False)
+            code = cli.main(arguments, prog_name="precede", standalone_mode=False, obj=earlier)
         _flush_stdout()
         return code if isinstance(code, int) else 0
     # The order matters: each class comes before its base class, whose message says less.
@@ -144,9 +169,6 @@ def _run_command(arguments: Sequence[str] | None) -> int:
         return _fail(f"{_suggest_synonym(error).format_message()} {hint}", USAGE)
     except click.ClickException as error:
         return _fail(error.format_message(), USAGE)
-    except OutputRefused as error:
-        restore_result()
-        return _fail(str(error), error.exit_code)
     except UnknownReading as error:
         return _fail(_suggest_claims_command(error) or str(error), error.exit_code)
     except PrecedeError as error:

@@ -170,6 +170,7 @@ def _exit_like_child(child: Child, file: Path) -> NoReturn:
     if child.is_stuck:
         _fail(f"{file}: a call of native code did not return, and could only be ended together with the command")
     if os.WIFSIGNALED(status) and os.WTERMSIG(status) not in CRASH_SIGNALS:
+        _clean_up()
         _die_by_signal(os.WTERMSIG(status))
     code = os.waitstatus_to_exitcode(status)  # negative for a signal
     how = f"signal {signal.Signals(-code).name}" if code < 0 else f"exit status {code}"
@@ -187,9 +188,13 @@ def _fail(line: str) -> NoReturn:
     with suppress(OSError, AttributeError):  # standard error may be closed
         sys.stderr.write(f"{CLEAR if sys.stderr.isatty() else ''}precede: {line}\n")
         sys.stderr.flush()
+    _clean_up()
+    _exit(ModelError.exit_code)
+
+
+def _clean_up() -> None:
     for callback in after_crash:
         callback()
-    _exit(ModelError.exit_code)
 
 
 def _die_by_signal(number: int) -> NoReturn:

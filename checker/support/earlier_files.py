@@ -10,7 +10,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from .output_kinds import TRACE
-from .outputs import has_signature
+from .outputs import has_signature, is_stream
 
 MAX_NAMES = 3
 
@@ -21,13 +21,28 @@ class EarlierFiles:
     def __init__(self, *targets: str | Path | None) -> None:
         """A target is a file, a folder for traces, or None if that output is not wanted."""
         self._stamps: dict[Path, tuple[int, int] | None] = {}
+        self.result: Path | None = None
+        """The target of --json."""
+        self.add(*targets)
+
+    def add(self, *targets: str | Path | None) -> None:
+        """Take note of the files at further targets."""
         for target in filter(None, targets):
             with suppress(OSError, ValueError, TypeError):  # the job itself reports a wrong path
                 self._stamps |= {file: _read_stamp(file) for file in _list_outputs(Path(target))}
 
+    def delete_result(self) -> None:
+        """Delete the earlier result, which would pass for the answer of a job that has failed."""
+        if (file := self.result) and self._is_kept(file):
+            with suppress(OSError):  # then `describe_kept` names it
+                file.resolve().unlink()  # a link stays
+
+    def _is_kept(self, file: Path) -> bool:
+        return (stamp := self._stamps.get(file)) is not None and stamp == _read_stamp(file)
+
     def describe_kept(self) -> str | None:
         """Return one line that names those which are still unchanged; None if there are none."""
-        names = [str(file) for file, stamp in self._stamps.items() if stamp and stamp == _read_stamp(file)]
+        names = [str(file) for file in self._stamps if self._is_kept(file)]
         if not names:
             return None
         listed = ", ".join(name if name.isprintable() else ascii(name) for name in names[:MAX_NAMES])
@@ -59,7 +74,7 @@ def _list_outputs(target: Path) -> list[Path]:
     """Return the traces in a folder; or a file with its further traces."""
     if target.is_dir():
         return [file for file in sorted(target.glob("*.json")) if has_signature(file, TRACE)]
-    if not target.is_file():
+    if not target.is_file() or is_stream(target):
         return []
     return [target, *(file for file in list_further_traces(target) if has_signature(file, TRACE))]
 

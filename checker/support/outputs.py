@@ -33,10 +33,8 @@ _OF_THE_RELEASE = re.compile(
     rb"(?<=precede )\d+\.\d+\.\d+|from precede\.(scripting|checker[\w.]*) import (\([^)]*\)|.*)\n"
 )
 """What differs between two releases' exports of one run: the version, and the imports of a script."""
-
-
-class OutputRefused(UsageError):
-    """An output would replace an input, or a file of the user's."""
+new_folders: list[Path] = []
+"""The folders that `require_folder` has made, each after its parent. A command that is refused removes them again."""
 
 
 class Output(NamedTuple):
@@ -54,7 +52,7 @@ def require_outputs(outputs: Iterable[Output], inputs: Iterable[str | Path] = ()
     Raises UsageError for an input, a file of the user's, or one file for two outputs. Raises EnvironmentProblem for a
     file that cannot be written.
     """
-    files = [output for output in outputs if not _is_stream(output.path)]
+    files = [output for output in outputs if not is_stream(output.path)]
     read = {_identify(path) for path in inputs} if files else set()
     flags: dict[str, str] = {}  # by file
     for output in files:
@@ -64,7 +62,7 @@ def require_outputs(outputs: Iterable[Output], inputs: Iterable[str | Path] = ()
         if os.path.isdir(path):
             raise UsageError(f"{flag} {path}: this is a folder; name a file")
         if os.path.exists(path) and _identify(path) in read:
-            raise OutputRefused(f"{flag} would overwrite the input {path}; choose another name")
+            raise UsageError(f"{flag} would overwrite the input {path}; choose another name")
         _require_replaceable(output)
         if (other := flags.setdefault(os.path.realpath(path), flag)) != flag:
             raise UsageError(f"{other} and {flag} name the same file, {path}")
@@ -74,6 +72,7 @@ def require_outputs(outputs: Iterable[Output], inputs: Iterable[str | Path] = ()
 
 def require_folder(folder: Path, flag: str, kinds: Mapping[str, Kind]) -> None:
     """Create the folder that `flag` names, and apply `require_outputs` to the files with these names in it."""
+    new_folders.extend(path for path in (*reversed(folder.parents), folder) if not os.path.lexists(path))
     try:
         folder.mkdir(parents=True, exist_ok=True)
     except FileExistsError:
@@ -92,11 +91,11 @@ def write_outputs(outputs: Iterable[Output]) -> None:
     """Write each file atomically, or none if one is the user's. Raises UsageError or EnvironmentProblem."""
     outputs = list(outputs)
     for output in outputs:
-        if not _is_stream(output.path):
+        if not is_stream(output.path):
             _require_replaceable(output)
     for _, path, kind, content in outputs:
         assert content is not None
-        if _is_stream(path):
+        if is_stream(path):
             _write_stream(path, content)
         else:
             write_bytes(path, content)
@@ -131,7 +130,7 @@ def _require_replaceable(output: Output) -> None:
         raise EnvironmentProblem(f"{flag} {path}: cannot be read: {error.strerror}") from None
     if not is_free:
         reason = "is not known as an unedited output" if kind.is_editable else f"is not {kind.noun} of precede"
-        raise OutputRefused(f"{flag} would overwrite {path}, which {reason}; choose another name, or move that file")
+        raise UsageError(f"{flag} would overwrite {path}, which {reason}; choose another name, or move that file")
 
 
 def _is_own(output: Output) -> bool:
@@ -179,7 +178,7 @@ def _require_writable(output: Output) -> None:
         raise EnvironmentProblem(f"{output.flag} {output.path}: cannot be written: {error.strerror}") from None
 
 
-def _is_stream(path: Path) -> bool:
+def is_stream(path: Path) -> bool:
     """Return whether the path is a pipe, a device or an open descriptor, such as /dev/stdout, whatever is behind it."""
     is_special = os.path.exists(path) and not os.path.isfile(path) and not os.path.isdir(path)
     return is_special or _find_descriptor(path) is not None

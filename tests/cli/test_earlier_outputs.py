@@ -12,7 +12,6 @@ import pytest
 
 import precede
 from precede.checker.cli import cli, run
-from tests.common.support.released import copy_samples
 
 SAMPLES = Path(__file__).parents[1] / "released" / "0.12-2b086250"
 KEPT = "precede: kept from an earlier run, not written by this one: "
@@ -42,22 +41,30 @@ def list_json_commands(group):
             yield [name]
 
 
-def test_no_command_leaves_an_earlier_result_after_a_usage_error():
-    commands = list(list_json_commands(cli))
+def list_stamps():
+    return {file: (file.stat().st_ino, file.stat().st_ctime_ns) for file in Path().rglob("*")}
+
+
+def test_a_misspelt_option_touches_no_file():
+    commands, before = list(list_json_commands(cli)), list_stamps()
     assert len(commands) > 20
     for command in commands:
-        shutil.copy(SAMPLES / "ks-result.json", "r.json")
-        assert run([*command, "--misspelt", "--json", "r.json"]) == 2 and not Path("r.json").exists(), command
+        assert run([*command, "--misspelt", "--json", "r.json"]) == 2 and list_stamps() == before, command
 
 
-def test_results_of_all_formats_are_deleted_and_other_files_stay(tmp_path):
-    samples = copy_samples(SAMPLES.name, tmp_path / "samples")
-    results = "*result.json theorem.json silence.json comparison.json header.json followed.json replay.json *bench.json"
-    others = "*trace*.json *.ndjson clocks.py explore/*.json explore/levels/*0.json study/study.json logs/.*"
-    for patterns, stays in ((results, False), (others, True)):
-        for sample in (file for pattern in patterns.split() for file in samples.glob(pattern)):
-            shutil.copy(sample, "r.json")
-            assert run(["check", "--json=r.json"]) == 2 and Path("r.json").exists() == stays, sample
+@pytest.mark.parametrize(
+    ("line", "code"),
+    [
+        ("check nosuch --trace t.json", 2),
+        ("check ks --property Nosuch", 2),
+        ("ablate nosuch --trace-dir new", 2),
+        ("check ks --groups 1,9", 151),
+        ("trace replay missing.json", 153),
+    ],
+)
+def test_a_command_that_its_job_refuses_touches_no_file(line, code):
+    before = list_stamps()
+    assert run([*line.split(), "--json", "r.json"]) == code and list_stamps() == before
 
 
 @pytest.mark.parametrize(
@@ -76,18 +83,19 @@ def test_a_result_stays_if_it_is_an_input_or_only_help_is_wanted(words):
         (FAILING.format("1 / 0"), 75, False),  # the run to the exception replaces the trace
         (FAILING.format("os._exit(0)"), 75, True),
         (FAILING.format("os.abort()"), 75, True),
-        (FAILING.format("os.kill(os.getpid(), signal.SIGKILL)"), -9, False),
+        (FAILING.format("os.kill(os.getpid(), signal.SIGKILL)"), -9, True),
         ("import signal; signal.raise_signal(signal.SIGTERM)", 130, True),
         ("def", 150, True),
     ],
     ids=["raises", "exits", "crashes", "killed", "interrupted", "unloadable"],
 )
 def test_a_failed_check_leaves_no_result(source, code, reports_trace):
+    """A model that cannot be loaded is refused before any check."""
     Path("mine.py").write_text(source)
     line = "-m precede check mine.py:Mine --sends 1 --workers 1 --json r.json --trace t.json"
     ended = subprocess.run([sys.executable, *line.split()], capture_output=True, text=True)
     assert (ended.returncode, ended.stderr.count(KEPT)) == (code, reports_trace)
-    assert not Path("r.json").exists() and Path("t.json").exists()
+    assert Path("r.json").exists() == (code == 150) and Path("t.json").exists()
 
 
 @pytest.mark.slow

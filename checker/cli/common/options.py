@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from precede.checker.api.job_outputs import require_job_outputs
+from precede.checker.api.job_outputs import WATCHED_OUTPUTS, require_job_outputs
 from precede.checker.api.jobs import LimitOptions
 from precede.checker.core.problem_options import ProblemOptions
+from precede.checker.support.earlier_files import EarlierFiles
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import Section
 from precede.checker.support.output_kinds import RESULT, Kind
 from precede.checker.support.outputs import STDOUT, Output, write_output
 from . import completion
 from .declared_options import apply_options, declared_option, declared_options, option_in
-from .earlier_outputs import restore_permissions
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -98,11 +98,15 @@ def parse_values(command: click.Command, words: Sequence[str]) -> dict[str, Any]
 
 def require_command_outputs(*further: Output) -> None:
     """Apply `require_job_outputs` to the arguments of the running command. Call this before the job starts."""
-    arguments = {name.removesuffix("_target"): value for name, value in click.get_current_context().params.items()}
+    context = click.get_current_context()
+    arguments = {name.removesuffix("_target"): value for name, value in context.params.items()}
     for name in ("json", "csv"):
         if arguments.get(name) == STDOUT:
             del arguments[name]
     require_job_outputs(arguments, *further)
+    earlier = context.ensure_object(EarlierFiles)
+    earlier.add(*map(arguments.get, WATCHED_OUTPUTS))
+    earlier.result = Path(arguments["json"]) if arguments.get("json") else None
 
 
 def require_output_option(output: str | Path | None, kind: Kind) -> None:
@@ -114,7 +118,6 @@ def require_output_option(output: str | Path | None, kind: Kind) -> None:
 def write_json(json_target: str | None, value: Any) -> None:
     """Write `value` to the output target of --json, if that option was given."""
     if json_target is not None:
-        restore_permissions()
         write_or_print(json_target, json.dumps(value, indent=2) + "\n", RESULT, "--json")
 
 
