@@ -57,7 +57,7 @@ def open_subject(model: Any, answer_limit: float | None = None, **program_option
         yield program
 
 
-def run_replay(file: str | Path | Trace, subject: str | Program | None, continues: bool = False) -> ReplayResult:
+def run_replay(file: str | Path | Trace, subject: str | Program | None) -> ReplayResult:
     """Execute a trace again with `subject`, or with its built-in model. Raises a PrecedeError for a mistake."""
     from precede.checker.core.trace.replay import replay
 
@@ -66,17 +66,19 @@ def run_replay(file: str | Path | Trace, subject: str | Program | None, continue
         from precede.checker.replicas.trace_replay import replay_replica_trace
 
         return replay_replica_trace(trace, subject)
-    return replay(trace, subject, continues)
+    return replay(trace, subject)
 
 
 def run_regression_test(file: str | Path | Trace, subject: str | Program | None) -> ReplayResult:
     """Like `run_replay`, with a result that fails while the trace's violation recurs."""
-    from precede.checker.core.trace.replay import RegressionResult
+    from precede.checker.core.trace.replay import RegressionResult, judge_repair
 
     trace = load_trace(file)
     if trace.violation is None:
         raise UsageError("--expect-fixed needs a counterexample, but this trace has no violation")
-    return RegressionResult.from_replay(run_replay(trace, subject, continues=True))
+    if trace.is_of_replicas:
+        return RegressionResult.from_replay(run_replay(trace, subject))
+    return judge_repair(trace, subject)
 
 
 def run_validation(

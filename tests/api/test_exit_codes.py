@@ -1,6 +1,8 @@
 """The exit code is the verdict in every job, and a result is true exactly if that code is 0."""
 
+import runpy
 import shutil
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -92,7 +94,44 @@ def test_the_ablation_of_a_wrong_model_shows_its_counterexample_and_no_table(cap
 def test_a_repair_must_deliver_what_it_holds_back(repair, code):
     result = replay_as_fixed(repair)
     assert result.exit_code == code and bool(result) == (code == 0)
-    assert ("violates Delivery" in str(result)) == (code == 11)
+    assert ("Delivery is violated" in str(result)) == (code == 11)
+
+
+REPAIRS = """\
+from precede.models import Model, Packet, Step
+
+class Stuck(Model):
+    direct, load = False, "unicast"
+    def start(self, me, processes):
+        return []
+    def send(self, state, message):
+        return Step(state, [Packet(message.sender, d, message, None) for d in message.dests])
+    def receive(self, state, packet):
+        return Step(state + [packet.message])
+
+class Once(Stuck):
+    def internal(self, state):
+        return Step(state[1:], delivered=[state[0]]) if state else None
+
+class Twice(Stuck):
+    def internal(self, state):
+        return Step(state, delivered=[state[0]]) if state else None
+
+class Silent(Stuck):
+    def send(self, state, message):
+        return None
+"""
+
+
+@pytest.mark.parametrize(("repair", "code"), [("Stuck", 12), ("Once", 0), ("Twice", 12), ("Silent", 3)])
+def test_a_replay_and_an_exported_test_judge_a_repair_alike(repair, code):
+    Path("repairs.py").write_text(REPAIRS)
+    precede.check("repairs.py:Stuck", processes=2, sends=1, trace="run.json")
+    model = ["--model", f"repairs.py:{repair}"]
+    assert run(["trace", "replay", "run.json", *model, "--expect-fixed"]) == code
+    assert run(["trace", "export", "run.json", *model, "-o", "exported.py"]) == 0
+    with pytest.raises(AssertionError) if code else nullcontext():
+        runpy.run_path("exported.py")["test_run"]()
 
 
 BLOCKED = """\

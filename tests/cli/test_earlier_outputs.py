@@ -57,7 +57,7 @@ def test_a_misspelt_option_touches_no_file():
     [
         ("check nosuch --trace t.json", 2),
         ("check ks --property Nosuch", 2),
-        ("ablate nosuch --trace-dir new", 2),
+        ("prove nosuch --smt2 new/conditions", 2),
         ("check ks --groups 1,9", 151),
         ("trace replay missing.json", 153),
     ],

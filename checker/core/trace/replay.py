@@ -9,8 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, fields, replace
-from itertools import islice
-from typing import Any, NamedTuple
+from typing import Any
 
 from precede.checker.support.answer_limit import DEFAULT_ANSWER_LIMIT, get_answer_limit
 from precede.checker.support.errors import (
@@ -36,27 +35,20 @@ from ..loading.prints import redirect_stdout_to_stderr
 from ..loading.user_code import format_exception, raise_if_stop
 from ..model_calls import ModelCalls
 from ..properties import LIVENESS, select_properties
-from ..property_records import DELIVERY, violation_exit_code
+from ..property_records import violation_exit_code
 from ..result import Event
 from ..scenario import parse_scenario
 from ..semantics import HELD_BACK, ImpossibleStep, Run
-from ..semantics.explanations import explain_violation
 from ..semantics.monitor import Monitor
 from ..semantics.violations import DELIVERY_STEP_PROPERTIES, LoopMonitor, is_violated_in_state
 from .data import Trace
 from .recorder import record_step
-from .regression import MAX_FURTHER_STEPS, choose_further_events
+from .regression import NotRepaired, assert_holds, list_tested_events, name_tested_property
 from .step_differences import describe_state_difference, describe_step_difference
 from .values import Value, encode, is_same_value, printable
 
 _BUILT_IN_NAME = re.compile(r"([a-z0-9-]+)(@[a-z-]+)?")
-
-
-class Ending(NamedTuple):
-    """Why a continued run did not end well: the violated property, or None if that is not known."""
-
-    property: str | None
-    explanation: str
+_NOT_JUDGED = "could not be evaluated on this run"
 
 
 @dataclass(frozen=True)
@@ -66,8 +58,7 @@ class ReplayResult(JobResult):
     `same`: every step was enabled and gave the same packets, deliveries, waits and state. `step` is the number of the
     first step that differs (0: an initial state), and `difference` describes it. `violation` is the status of the
     recorded violation: "there", "gone", "not judged" (a user property, or a run that could not be finished) or "none
-    recorded". `is_prevented` says that the run ends before its wrong delivery, because the model now holds a message
-    back. `ending` is what went wrong when the run was continued to its end, if that was asked for.
+    recorded".
     """
 
     same: bool
@@ -76,8 +67,6 @@ class ReplayResult(JobResult):
     difference: str | None
     violation: str
     explanation: str
-    is_prevented: bool = False
-    ending: Ending | None = None
     trace = None
 
     @property
@@ -87,8 +76,8 @@ class ReplayResult(JobResult):
 
     @property
     def failure_codes(self) -> list[int]:
-        """12, unless the run was continued and got stuck."""
-        return [violation_exit_code(self.ending.property) if self.ending else VIOLATED]
+        """12: a different run is no disagreement of two checkers."""
+        return [VIOLATED]
 
     def lines(self) -> list[str]:
         """Return the explanation."""
@@ -96,33 +85,40 @@ class ReplayResult(JobResult):
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede trace replay --json`."""
-        values = {name: value for name, value in asdict(self).items() if name not in ("is_prevented", "ending")}
+        values = {field.name: getattr(self, field.name) for field in fields(ReplayResult)}
         return REPLAY.document(**values, exit_code=self.exit_code, restrictions=[])
 
 
+@dataclass(frozen=True, repr=False)
 class RegressionResult(ReplayResult):
-    """A replay as a regression test, which passes once the violation is gone and the run can end well."""
+    """A replay as a regression test. `broken` is the property that the repair violates in place of the recorded one."""
+
+    outcome: Verdict = Verdict.INCOMPLETE
+    broken: str | None = None
+
+    @classmethod
+    def extend(cls, result: ReplayResult, outcome: Verdict, clause: str, broken: str | None = None) -> RegressionResult:
+        """Return a replay with the verdict of the test, which `clause` explains."""
+        return cls(**asdict(result) | {"explanation": result.explanation + clause}, outcome=outcome, broken=broken)
 
     @classmethod
     def from_replay(cls, result: ReplayResult) -> RegressionResult:
-        """Decide the test from the replay of a trace that has a violation."""
-        text = result.explanation
-        if result.is_prevented:
-            text += "; the model now holds back a message, which prevents the wrong delivery"
-        elif result.violation == "not judged":
-            text += ", but the run that violated it is unchanged" if result.same else "; run `precede check` again"
-        if result.ending:
-            text += f"; but {result.ending.explanation}"
-        return replace(cls(*(getattr(result, field.name) for field in fields(cls))), explanation=text)
+        """Decide the test by the replay alone, for a run that cannot be continued or a property that is not named."""
+        if result.violation != "not judged":
+            return cls.extend(result, Verdict.HOLDS if result.violation == "gone" else Verdict.VIOLATED, "")
+        if result.same:
+            return cls.extend(result, Verdict.VIOLATED, ", but the run that violated it is unchanged")
+        return cls.extend(result, Verdict.INCOMPLETE, "; run `precede check` again")
 
     @property
     def verdict(self) -> str:
         """`holds` if this one run no longer violates a property; otherwise `violated` or `incomplete`."""
-        if self.ending:
-            return Verdict.VIOLATED if self.ending.property else Verdict.INCOMPLETE
-        if self.is_prevented or self.violation == "gone":
-            return Verdict.HOLDS
-        return Verdict.VIOLATED if self.violation == "there" or self.same else Verdict.INCOMPLETE
+        return self.outcome
+
+    @property
+    def failure_codes(self) -> list[int]:
+        """12, unless the repair gets stuck."""
+        return [violation_exit_code(self.broken)]
 
 
 @dataclass
@@ -137,7 +133,6 @@ class _Findings:
     step: int | None = None
     difference: str | None = None
     finished: bool = True
-    is_prevented: bool = False  # as in `ReplayResult`
     violated: frozenset[str] = frozenset()
     is_state_violated: bool | None = None
     """Whether the recorded property is violated in the state where the trace says so; None if a state cannot tell."""
@@ -151,12 +146,9 @@ class _Findings:
             self.step, self.difference = step, difference
 
 
-def replay(
-    trace: Trace, model: str | ExternalProgram | LoadedModel | None = None, continues: bool = False
-) -> ReplayResult:
+def replay(trace: Trace, model: str | ExternalProgram | LoadedModel | None = None) -> ReplayResult:
     """Execute `trace` again, with the built-in model that it names, or with the model that the user names.
 
-    With `continues`, a run that is rid of its violation goes on until all is delivered.
     A trace file never causes code to be loaded: a trace of a user's own model needs `model`, path/to/file.py:Class.
     Raises UsageError without it, and whatever loading the model or parsing the scenario raises.
     """
@@ -167,26 +159,32 @@ def replay(
         if found.finished and trace.failing_step and trace.failing_step.event is not None:
             _retry_failing_step(trace.failing_step.event, run, found)
         status = _violation_status(trace, run, found)
-        ending = _continue_run(run) if continues and (found.is_prevented or status == "gone") else None
-    is_changed = is_known_to_differ(loaded.model, trace.digest)
-    return replace(_build_result(trace, found, status, is_changed), ending=ending)
+    return _build_result(trace, found, status, is_known_to_differ(loaded.model, trace.digest))
 
 
-def _continue_run(run: Run) -> Ending | None:
-    """Take fair steps, without further sends or faults. Return None once all messages are rightly delivered."""
-    checked = select_properties((), run.calls.model, faulty=any(run.bounds.faults))
-    for event in islice(choose_further_events(run), MAX_FURTHER_STEPS):
-        if not run.undelivered():
-            break
-        wrong = run.apply(event).wrong
-        if name := next((name for name in DELIVERY_STEP_PROPERTIES if name in wrong and name in checked), None):
-            return Ending(name, f"if the run goes on, it violates {name}")
-    if DELIVERY.name not in checked or not run.undelivered():
-        return None
-    if run.moves():
-        return Ending(None, "a message is still undelivered after further steps; run `precede check` again")
-    stuck = explain_violation(run, DELIVERY.name, ()).explanation
-    return Ending(DELIVERY.name, f"if the run goes on, it violates Delivery: {stuck}")
+def judge_repair(trace: Trace, model: str | ExternalProgram | None) -> RegressionResult:
+    """Replay a counterexample, and test the model on it as the exported test does. Raises as `replay` does."""
+    assert trace.violation is not None
+    loaded = load_trace_model(trace, model)
+    result = replay(trace, loaded)
+    tested = name_tested_property(trace, model if isinstance(model, str) else None)
+    lacks_step = trace.failing_step is not None and trace.failing_step.event is None
+    if tested is None or lacks_step or result.violation == "there":
+        return RegressionResult.from_replay(result)
+    # The replay gives up where the run differs, and on a user's property. The test goes on.
+    name = printable(trace.violation.property)
+    result = replace(result, explanation=result.explanation.removesuffix(f"; {name} {_NOT_JUDGED}"))
+    with limit_model_calls(_choose_answer_limit(trace)):
+        run = start_run(trace, ModelCalls(loaded, trace.bounds))
+        try:
+            assert_holds(run, list_tested_events(trace), tested, trace.loop, log=lambda line: None)
+        except NotRepaired as failure:
+            outcome = Verdict.VIOLATED if failure.property else Verdict.INCOMPLETE
+            clause = f"; but if the run goes to its end, {printable(str(failure))}"
+            broken = None if failure.property == tested else failure.property
+            return RegressionResult.extend(result, outcome, clause, broken)
+    clause = "" if result.violation == "gone" else f"; the run goes to its end, and does not violate {name}"
+    return RegressionResult.extend(replace(result, violation="gone"), Verdict.HOLDS, clause)
 
 
 def replay_for_explanations(trace: Trace) -> Trace:
@@ -285,8 +283,6 @@ def _replay_and_compare(trace: Trace, run: Run) -> _Findings:
         except ImpossibleStep as error:
             found.note_difference(number, str(error))
             found.finished = False
-            is_still_right = property in DELIVERY_STEP_PROPERTIES and property not in found.violated
-            found.is_prevented = is_still_right and error.reason == HELD_BACK
             return found
         if number <= trace.violated_after:
             found.violated |= step.wrong | monitor.wrong_after(run, before, step)
@@ -338,7 +334,7 @@ def _build_result(trace: Trace, found: _Findings, violation: str, is_changed: bo
         text += {
             "there": f"; {property} is still violated",
             "gone": f"; {property} is not violated in this run",
-            "not judged": f"; {property} could not be evaluated on this run",
+            "not judged": f"; {property} {_NOT_JUDGED}",
         }[violation]
     if found.error:
         text += f" in step {len(trace.steps) + 1}: {printable(found.error)}"
@@ -349,7 +345,6 @@ def _build_result(trace: Trace, found: _Findings, violation: str, is_changed: bo
         difference=found.difference,
         violation=violation,
         explanation=text,
-        is_prevented=found.is_prevented,
     )
 
 

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.external import NO_FAILURE
-from precede.checker.core.property_records import RECORDS
 from precede.checker.core.result import Event, FaultEvent, ReceiveEvent, SendEvent
 from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.regression import list_tested_events, name_tested_property
 from precede.checker.core.trace.values import printable
-from precede.checker.papers.properties import CLAIMS
 from precede.checker.search.directed.scenario_export import reading_arguments, setting_arguments
 from precede.checker.support.errors import UsageError
 from precede.models.catalog import CATALOG
@@ -63,7 +60,9 @@ def to_python(trace: Trace, model: str | None = None, property: str | None = Non
     if violation := trace.violation:
         about_violation = f". {_docstring_safe(violation.property)}: {_docstring_safe(violation.explanation)}"
     tested = _choose_property(trace, model, property)
-    schedule = _list_events(trace)
+    if trace.failing_step and trace.failing_step.event is None:
+        raise UsageError("this old trace lacks the step in which the model fails; write it again with `precede check`")
+    schedule = list_tested_events(trace)
     imports = {*_IMPORTS, *(type(event).__name__ for event in schedule)}
     if trace.scenario:
         imports.add("parse_scenario")
@@ -87,36 +86,24 @@ def to_python(trace: Trace, model: str | None = None, property: str | None = Non
 
 
 def _choose_property(trace: Trace, model: str | None, property: str | None) -> str | None:
-    """Return the property to test. The trace's own word counts only for the file that the user has named as `model`."""
-    name = trace.violation.property if trace.violation and not trace.failing_step else None
-    if name is None or name in (*RECORDS, *CLAIMS):
+    """Return the property to test: the violated one, or the `property` by which the user names it."""
+    tested = trace.violation and name_tested_property(trace, model)
+    if trace.violation is None or (tested and not _is_file(tested)):
         if property is not None:
             raise UsageError("--property: this run violates no property of your own")
-        return name
-    if property is not None:
-        if not split_file_reference(property):
-            raise UsageError(f"--property {property}: give it as path/to/file.py:function")
-        return property
-    if name == NO_FAILURE:
+        return tested
+    if property is not None and not _is_file(property):
+        raise UsageError(f"--property {property}: give it as path/to/file.py:function")
+    if property or tested:
+        return property or tested
+    if (name := trace.violation.property) == NO_FAILURE:
         raise UsageError(
             "the error is not raised in a step; if it is in your property, give --property FILE.py:FUNCTION"
         )
-    violated, named, recorded = map(split_file_reference, (name, model or "", trace.model))
-    if violated and named and Path(violated[0]) in (Path(named[0]), recorded and Path(recorded[0])):
-        return f"{named[0]}:{violated[1]}"
     raise UsageError(
         f"the run violates your property {printable(name)[:200]!r}; the test would execute it, so name it yourself: "
         "--property FILE.py:FUNCTION"
     )
-
-
-def _list_events(trace: Trace) -> tuple[Event, ...]:
-    """Return the recorded events, and the one in which the model fails."""
-    if trace.failing_step is None:
-        return trace.schedule
-    if trace.failing_step.event is None:
-        raise UsageError("this old trace lacks the step in which the model fails; write it again with `precede check`")
-    return (*trace.schedule, trace.failing_step.event)
 
 
 def _is_file(reference: str | None) -> bool:

@@ -88,7 +88,7 @@ DELIVER = "return Step(state, delivered=[packet.message])"
     ("send", "receive", "property", "error"),
     [
         (SEND, "return Step(state, delivered=[packet.message] * 2)", "Integrity", "Integrity is violated"),
-        (SEND, "return None", "Delivery", "can never be delivered"),
+        (SEND, "return None", "Delivery", "are not delivered: 1.1 to"),
         (SEND, "return Step(state, [Packet(packet.to, packet.sender, packet.message, None)])", "Delivery", "for ever"),
         (SEND, "return None", "NoNeedlessDelay", "NoNeedlessDelay is violated"),
         ("return None", DELIVER, "SendProgress", "SendProgress is violated"),
