@@ -99,7 +99,8 @@ class RegressionResult(ReplayResult):
     @classmethod
     def extend(cls, result: ReplayResult, outcome: Verdict, clause: str, broken: str | None = None) -> RegressionResult:
         """Return a replay with the verdict of the test, which `clause` explains."""
-        return cls(**asdict(result) | {"explanation": result.explanation + clause}, outcome=outcome, broken=broken)
+        explained = replace(result, explanation=result.explanation + clause)
+        return cls(**asdict(explained), outcome=outcome, broken=broken)
 
     @classmethod
     def from_replay(cls, result: ReplayResult) -> RegressionResult:

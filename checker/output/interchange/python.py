@@ -87,7 +87,7 @@ def to_python(trace: Trace, model: str | None = None, property: str | None = Non
 
 def _choose_property(trace: Trace, model: str | None, property: str | None) -> str | None:
     """Return the property to test: the violated one, or the `property` by which the user names it."""
-    tested = trace.violation and name_tested_property(trace, model)
+    tested = name_tested_property(trace, model) if trace.violation else None
     if trace.violation is None or (tested and not _is_file(tested)):
         if property is not None:
             raise UsageError("--property: this run violates no property of your own")
