@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
-from precede.checker.core.answers import Answer, add_answers, decide_exit_code, decide_verdict, find_example
+from precede.checker.core.answers import Answer, add_answers, decide_verdict, find_example
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
@@ -178,9 +178,9 @@ class OutcomeWithAnswers(JobResult):
         return getattr(self.report, "result", self.report)
 
     @property
-    def exit_code(self) -> int:
-        """The worst exit code of the properties and the questions."""
-        return decide_exit_code(self.report.exit_code, self.answers)
+    def failure_codes(self) -> list[int]:
+        """The codes of the properties and of the questions."""
+        return [self.report.exit_code, *(answer.exit_code for answer in self.answers)]
 
     @property
     def verdict(self) -> str:

@@ -17,6 +17,7 @@ from precede.checker.render.report import describe_bounds, format_table
 from precede.checker.support.errors import HOLDS, EnvironmentProblem
 from precede.checker.support.formats import AUDIT_BENCH, GROWTH, RUNTIME_BENCH
 from precede.checker.support.progress import ProgressLine, counted, text_callback
+from precede.checker.support.verdicts import Verdict
 from . import durability, growth, redis_streams, spin
 from . import measurement as benchmark
 from . import runtime as runtime_benchmark
@@ -162,9 +163,14 @@ class GrowthBenchmark(BenchReport):
         return self._first_failure is None
 
     @property
-    def exit_code(self) -> int:
-        """The exit code of the first check that failed; 0 if none did."""
-        return self._first_failure.exit_code if self._first_failure else HOLDS
+    def verdict(self) -> str:
+        """`error` if a check has failed."""
+        return Verdict.ERROR if self._first_failure else Verdict.NOT_APPLICABLE
+
+    @property
+    def failure_codes(self) -> list[int]:
+        """The exit code of the first check that failed."""
+        return [self._first_failure.exit_code] if self._first_failure else []
 
     def lines(self) -> Iterator[object]:
         """Yield the table, why an engine has stopped, and the legend."""

@@ -10,13 +10,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, combine_verdicts, worst_exit_code
+from .job_result import Judgement
 
 
 @dataclass(frozen=True)
-class Answer:
+class Answer(Judgement):
     """What a search of the `runs`, as in "runs of 3 processes ...", says about the question `name`.
 
     An example run has so many `steps`, and is the `trace` if it could be recorded. Without one, `stopped` says why the
@@ -40,9 +40,9 @@ class Answer:
         return "incomplete" if self.stopped else "never"
 
     @property
-    def exit_code(self) -> int:
-        """The exit code that this answer alone would give."""
-        return {"possible": HOLDS, "never": VIOLATED, "incomplete": INCOMPLETE}[self.word]
+    def verdict(self) -> Verdict:
+        """The verdict that this answer alone would give. "Never" counts as a violation."""
+        return {"possible": Verdict.HOLDS, "never": Verdict.VIOLATED, "incomplete": Verdict.INCOMPLETE}[self.word]
 
     @property
     def sentence(self) -> str:
@@ -60,9 +60,8 @@ class Answer:
 
 
 def decide_verdict(verdict: str, answers: Sequence[Answer]) -> Verdict:
-    """Return the verdict of a check with these answers, given that on its properties. "Never" counts as a violation."""
-    verdicts = {"possible": Verdict.HOLDS, "never": Verdict.VIOLATED, "incomplete": Verdict.INCOMPLETE}
-    return combine_verdicts([verdict, *(verdicts[answer.word] for answer in answers)])
+    """Return the verdict of a check with these answers, given that on its properties."""
+    return combine_verdicts([verdict, *(answer.verdict for answer in answers)])
 
 
 def decide_exit_code(exit_code: int, answers: Sequence[Answer]) -> int:

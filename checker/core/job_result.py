@@ -14,10 +14,34 @@ from precede.checker.support.hooks import html_renderers
 from precede.checker.support.verdicts import Verdict, verdict_exit_code
 
 
-class JobResult(ABC):
+class Judgement(ABC):
+    """A result with a `verdict`. A subclass decides that, and the table `EXIT_CODES` gives its exit code."""
+
+    @property
+    @abstractmethod
+    def verdict(self) -> str:
+        """The `Verdict`, as in the JSON."""
+
+    @property
+    def failure_codes(self) -> Iterable[int]:
+        """The exit code of each violation, difference or error, where that may not be the usual one of the verdict."""
+        return ()
+
+    @property
+    def is_accepted(self) -> bool:
+        """Whether the job has all that it was asked for, although its verdict alone would be no success."""
+        return False
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of the command."""
+        return HOLDS if self.is_accepted else verdict_exit_code(self.verdict, self.failure_codes)
+
+
+class JobResult(Judgement):
     """The outcome of a job: its `verdict`, `exit_code`, `json`, text, and display in a notebook.
 
-    A subclass decides the verdict. The table `EXIT_CODES` gives its exit code, and with that its truth.
+    It is true exactly if its exit code is 0.
     """
 
     if TYPE_CHECKING:  # a subclass defines it as a field or as a property, and a real property would forbid the first
@@ -38,16 +62,6 @@ class JobResult(ABC):
     def verdict(self) -> str:
         """The `Verdict`, as in the JSON."""
         return str(self.as_json()["verdict"])
-
-    @property
-    def failure_codes(self) -> Iterable[int]:
-        """The exit code of each violation or difference, where that may not be the usual one of the verdict."""
-        return ()
-
-    @property
-    def exit_code(self) -> int:
-        """The exit code of the command."""
-        return verdict_exit_code(self.verdict, self.failure_codes)
 
     def __bool__(self) -> bool:
         return self.exit_code == HOLDS
@@ -94,6 +108,34 @@ class MeasurementResult(JobResult):
         return Verdict.NOT_APPLICABLE if self.is_complete else Verdict.INCOMPLETE
 
     @property
-    def exit_code(self) -> int:
-        """The exit code of the verdict; 0 for `not applicable`, since no property was to be checked."""
-        return HOLDS if self.verdict == Verdict.NOT_APPLICABLE else super().exit_code
+    def is_accepted(self) -> bool:
+        """Whether the verdict is `not applicable`, since no property was to be checked."""
+        return self.verdict == Verdict.NOT_APPLICABLE
+
+
+class ResultReport(JobResult):
+    """Presents another result, and has its verdict, exit code and JSON."""
+
+    @property
+    def presented(self) -> Any:
+        """The `Judgement` that is presented, by default the attribute `result`."""
+        return vars(self)["result"]
+
+    @property
+    def verdict(self) -> str:
+        """The verdict of the presented result."""
+        return str(self.presented.verdict)
+
+    @property
+    def failure_codes(self) -> Iterable[int]:
+        """The exit code of the presented result."""
+        return [self.presented.exit_code]
+
+    @property
+    def is_accepted(self) -> bool:
+        """Whether the presented result is."""
+        return bool(self.presented.is_accepted)
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the document of the presented result."""
+        return dict(self.presented.as_json())

@@ -12,10 +12,11 @@ from precede.checker.support.formats import RESULT
 from precede.checker.support.hooks import html_renderers
 from precede.checker.support.progress import counted, join_with_and
 from precede.checker.support.stop_reason import StopReason, reason_of
-from precede.checker.support.verdicts import Verdict, combine_verdicts, verdict_exit_code
+from precede.checker.support.verdicts import Verdict, combine_verdicts
 from .bounds import Bounds, ReplicaBounds
 from .causal_past import MessageId
 from .departures import describe_departures
+from .job_result import Judgement
 from .property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY, MINIMALITY, SEND_PROGRESS, violation_exit_code
 
 ASSUMED_SYMMETRY = "assuming process symmetry"
@@ -212,7 +213,7 @@ class InheritedLabelCount(LabelCount):
 
 
 @dataclass(frozen=True)
-class Result:
+class Result(Judgement):
     """The result of one model-checking run. Counts that were not computed are None.
 
     `distinct_states` and `transitions` count global states and the steps between them; `local_states` distinct pairs of
@@ -375,14 +376,13 @@ class Result:
         return reason_of(self.stopped)
 
     @property
-    def exit_code(self) -> int:
-        """The exit code, as in TLC: 12 (safety) before 11 (stuck) before 13 (cycle); then 3 (incomplete) or 0."""
+    def failure_codes(self) -> list[int]:
+        """As in TLC: 12 for safety, 11 for a stuck run, 13 for a cycle."""
         violated = [p for p in self.properties if p.verdict == Verdict.VIOLATED]
         # A program that fails has a counterexample, but its code is that of a model that raises.
         if self.program is not None and any(p.name == "NoFailure" for p in violated):
-            return ModelError.exit_code
-        codes = (violation_exit_code(p.name, p.is_lasso) for p in violated)
-        return verdict_exit_code(self.verdict, codes)
+            return [ModelError.exit_code]
+        return [violation_exit_code(p.name, p.is_lasso) for p in violated]
 
     def _repr_html_(self) -> str:
         return html_renderers[-1](self)

@@ -110,11 +110,17 @@ EXIT_CODES: dict[str, int] = {
     Verdict.DISAGREE: DISAGREE,
     Verdict.ERROR: ModelError.exit_code,
     Verdict.UNSUPPORTED: SpecificationError.exit_code,
+    # What `precede trace shrink` says of its run:
+    "proved smallest": HOLDS,
+    "locally minimal": HOLDS,
+    "stopped early": INCOMPLETE,
 }
 """The exit code of each verdict, in every command. A result is true in Python exactly if that code is 0."""
 
 
 def verdict_exit_code(verdict: str, failures: Iterable[int] = ()) -> int:
-    """Return the exit code for a verdict. For "violated" and "disagree", the codes of `failures` may say what kind."""
+    """Return the exit code for a verdict. For a violation, a difference or an error, `failures` may say what kind."""
+    if verdict == Verdict.ERROR:
+        return next((code for code in failures if code not in EXIT_CODE_PRECEDENCE), EXIT_CODES[verdict])
     kinds = failures if verdict in (Verdict.VIOLATED, Verdict.DISAGREE) else ()
     return worst_exit_code(kinds) or EXIT_CODES[verdict]

@@ -10,7 +10,7 @@ from rich.text import Text
 
 from precede.checker.core.bounds import ReplicaBounds
 from precede.checker.core.external import NO_FAILURE
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import ResultReport
 from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.result import RestrictionKind, Result
 from precede.checker.core.trace import Trace
@@ -37,10 +37,10 @@ class ReplicaResult(Result):
     """The result of checking replicas. `local_states` counts the histories that the program has answered."""
 
     @property
-    def exit_code(self) -> int:
-        """The exit code; after a crash, that of a program that fails."""
+    def failure_codes(self) -> list[int]:
+        """After a crash, the code of a program that fails."""
         has_crashed = any(p.name == NO_FAILURE and p.verdict == Verdict.VIOLATED for p in self.properties)
-        return ModelError.exit_code if has_crashed else super().exit_code
+        return [ModelError.exit_code] if has_crashed else super().failure_codes
 
     def summarize(self) -> dict[str, Any]:
         """Return the JSON field `completed`, with the other bounds that grow."""
@@ -49,7 +49,7 @@ class ReplicaResult(Result):
 
 
 @dataclass(frozen=True)
-class ReplicaOutcome(JobResult):
+class ReplicaOutcome(ResultReport):
     """A result, with the `trace` of its first violation: usually a failure, or else the shortest counterexample.
 
     `other_traces` are the further violations that a random search has found. `variants` are those that probably repeat
@@ -61,15 +61,6 @@ class ReplicaOutcome(JobResult):
     verbose: bool = False
     other_traces: tuple[Trace, ...] = ()
     variants: tuple[tuple[str, Trace], ...] = ()
-
-    @property
-    def exit_code(self) -> int:
-        """The exit code of the command."""
-        return self.result.exit_code
-
-    def as_json(self) -> dict[str, Any]:
-        """Return the versioned document of `--json`."""
-        return self.result.as_json()
 
     def lines(self) -> list[Text]:
         """Return the verdict, the counterexample if there is one, and what was covered."""

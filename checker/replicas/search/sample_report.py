@@ -15,7 +15,6 @@ from precede.checker.core.trace.values import printable
 from precede.checker.render.check_report import result_lines
 from precede.checker.render.report import STYLES, fit_lines
 from precede.checker.render.run_report import counterexample_lines
-from precede.checker.support.errors import HOLDS
 from precede.checker.support.progress import counted, join_with_and
 from .counterexamples import Counterexample
 from .known import Status
@@ -28,17 +27,13 @@ MAX_NAMED_OPERATIONS = 8
 class SampleResult(ReplicaResult):
     """`clusters` has the violations by their probable cause. `known` has the status of each file of `--known`.
 
-    It `is_accepted` if it was asked only for new violations, has none, and leaves no doubt about that.
+    It `is_accepted` if it was asked only for new violations, has none, and leaves no doubt about that. Its verdict
+    stays "incomplete", as it has tried only some runs.
     """
 
     clusters: tuple[tuple[Counterexample, ...], ...] = ()
     known: dict[str, Status] = field(default_factory=dict)
     is_accepted: bool = False
-
-    @property
-    def exit_code(self) -> int:
-        """The exit code. The verdict of an accepted search stays "incomplete", as it has tried only some runs."""
-        return HOLDS if self.is_accepted else super().exit_code
 
     def label_violations(self) -> dict[str, Counterexample]:
         """Return the violations by their labels: "1" for the first, "1.2" for its first variant."""
