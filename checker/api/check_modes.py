@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import JobResult, ResultReport
 from precede.checker.core.problem import Problem
 from precede.checker.core.property_records import IMPLIED_SEND_PROGRESS, SEND_PROGRESS
 from precede.checker.support.portable import peak_memory
@@ -71,7 +71,7 @@ _RUNNERS = {
 
 
 @dataclass(frozen=True, repr=False)
-class VerboseReport(JobResult):
+class VerboseReport(ResultReport):
     """A report with --verbose: it is followed by the whole states of its run, all readings, and the peak memory."""
 
     report: JobResult
@@ -88,18 +88,9 @@ class VerboseReport(JobResult):
         return self.report.trace
 
     @property
-    def verdict(self) -> str:
-        """The verdict of the report."""
-        return self.report.verdict
-
-    @property
-    def exit_code(self) -> int:
-        """The exit code of the report."""
-        return self.report.exit_code
-
-    def as_json(self) -> dict[str, Any]:
-        """Return the document of the report."""
-        return self.report.as_json()
+    def presented(self) -> JobResult:
+        """The report."""
+        return self.report
 
     def lines(self) -> Iterator[object]:
         """Yield the text of the report, and the details."""

@@ -20,7 +20,7 @@ from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.departures import readings_suffix
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import Judgement, ResultReport
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, MINIMALITY, violation_exit_code
@@ -49,7 +49,6 @@ from precede.checker.support.verdicts import (
     append_restrictions,
     combine_verdicts,
     require_evidence,
-    verdict_exit_code,
 )
 from precede.proofs import bounded
 from precede.proofs.bounded import ALGORITHMS, PROPERTIES, Algorithm, Finding, FoundStep
@@ -65,7 +64,7 @@ REQUIRED_EVENTS = {CAUSAL_ORDER.name: ("deliveries", ORDERED_PAIRS)}
 
 
 @dataclass(frozen=True)
-class BoundedResult:
+class BoundedResult(Judgement):
     """The outcome (`Finding`) for each property within `steps` steps; `witnesses` has the counterexamples."""
 
     calls: ModelCalls
@@ -113,9 +112,9 @@ class BoundedResult:
         return all(self.verdict_on(finding) != Verdict.INCOMPLETE for finding in self.findings)
 
     @property
-    def exit_code(self) -> int:
-        """The exit code, with the same meaning as for `precede check`."""
-        return verdict_exit_code(self.verdict, map(violation_exit_code, self.witnesses))
+    def failure_codes(self) -> list[int]:
+        """The code of each violation, as in `precede check`."""
+        return [*map(violation_exit_code, self.witnesses)]
 
     @property
     def shortest(self) -> str | None:
@@ -293,7 +292,7 @@ def format_verdict(result: BoundedResult) -> str:
 
 
 @dataclass(frozen=True)
-class BoundedReport(JobResult):
+class BoundedReport(ResultReport):
     """A printable result: `precede check --engine z3` prints it, and `check(engine="z3")` returns it."""
 
     result: BoundedResult
@@ -303,15 +302,6 @@ class BoundedReport(JobResult):
         """The shortest counterexample, executed and recorded; None without one."""
         result, name = self.result, self.result.shortest
         return None if name is None else record_schedule(result.calls, result.bounds, name, result.witnesses[name])
-
-    @property
-    def exit_code(self) -> int:
-        """The exit code of the result."""
-        return self.result.exit_code
-
-    def as_json(self) -> dict[str, Any]:
-        """Return the document of `--json`."""
-        return self.result.as_json()
 
     def lines(self) -> list[Text]:
         """Return the verdict, the shortest counterexample if there is one, and the table of properties."""

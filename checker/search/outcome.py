@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from rich.text import Text
 
-from precede.checker.core.job_result import JobResult
+from precede.checker.core.job_result import ResultReport
 from precede.checker.core.problem import Problem
 from precede.checker.core.result import Result, Schedule
 from precede.checker.render.check_report import result_lines
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class CheckOutcome(JobResult):
+class CheckOutcome(ResultReport):
     """A problem with its result and counterexample, as `precede check` prints it and `precede.check` returns it."""
 
     problem: Problem
@@ -33,15 +33,6 @@ class CheckOutcome(JobResult):
     """A line that comes before the verdict, since the violation may be due to an option and not to the model."""
     printed: tuple[tuple[str, Schedule], ...] = ()
     """The property and the run of each counterexample that was printed during the search, and is not repeated."""
-
-    @property
-    def exit_code(self) -> int:
-        """The exit code of the result."""
-        return self.result.exit_code
-
-    def as_json(self) -> dict[str, Any]:
-        """Return the document of `--json`."""
-        return self.result.as_json()
 
     @cached_property
     def trace(self) -> Trace | None:

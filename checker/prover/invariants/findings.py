@@ -9,13 +9,14 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from precede.checker.core.job_result import Judgement
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import property_name
 from precede.checker.core.property_records import CAUSAL_ORDER
 from precede.checker.core.result import Result, SendingReport
 from precede.checker.core.trace import Trace
 from precede.checker.support.errors import VIOLATED
-from precede.checker.support.verdicts import Verdict, verdict_exit_code
+from precede.checker.support.verdicts import Verdict
 from ..long_runs.result import LongRuns
 from ..smtlib import Query
 from ..trusted.assumptions import (
@@ -39,7 +40,7 @@ NEEDS_CAUSAL_ORDER = "its proof needs CausalOrder"
 
 
 @dataclass
-class ProofFindings:
+class ProofFindings(Judgement):
     """All that a proof attempt has found out so far, and its verdict."""
 
     question: Problem  # the model, the properties to prove, and the bound for the checks without Z3
@@ -124,9 +125,9 @@ class ProofFindings:
         return decide_verdict(self.names, self.proved, self.violated, is_supported=self.outside is None)
 
     @property
-    def exit_code(self) -> int:
-        """0 proved; 11, 12 or 13 violated, as for `precede check`; 3 open; 150 outside the subset."""
-        return verdict_exit_code(self.verdict, [self.violation_code])
+    def failure_codes(self) -> list[int]:
+        """11, 12 or 13, as for `precede check`."""
+        return [self.violation_code]
 
     @property
     def verdicts(self) -> dict[str, Verdict]:

@@ -12,7 +12,6 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.job_result import JobResult
-from precede.checker.support.errors import HOLDS
 from precede.checker.support.formats import SIZED_THEOREM, THEOREM
 from ..trusted.symexec.errors import Unsupported
 from .findings import ProofFindings
@@ -31,11 +30,9 @@ class Outcome(ProofFindings, JobResult):
     """Whether a proved rule with which the model agrees counts as success (--rule)."""
 
     @property
-    def exit_code(self) -> int:
-        """The code of the verdict; with `accepts_rule`, 0 also if the rule covers all that is not proved."""
-        if self.accepts_rule and self.rule and self.rule.covers(self) and not self.stopped:
-            return HOLDS
-        return super().exit_code
+    def is_accepted(self) -> bool:
+        """With `accepts_rule`: whether the rule covers all that is not proved."""
+        return bool(self.accepts_rule and self.rule and self.rule.covers(self) and not self.stopped)
 
     def count_proved(self) -> tuple[int, int]:
         """Return how many properties are proved of the model, and of its delivery rule."""

@@ -27,7 +27,7 @@ from precede.checker.render.run_report import counterexample_lines
 from precede.checker.support.errors import ModelError, PropertyError
 from precede.checker.support.formats import SEEK
 from precede.checker.support.progress import counted
-from precede.checker.support.verdicts import Verdict, append_restrictions, verdict_exit_code
+from precede.checker.support.verdicts import Verdict, append_restrictions
 from .failure_shrinking import shrink_failure
 from .minimization import record_found_run
 from .search import Discovery, GuidedSearch, SearchStatistics
@@ -117,9 +117,9 @@ class SeekResult(JobResult):
         return Verdict.VIOLATED if self.violations else Verdict.INCOMPLETE
 
     @property
-    def exit_code(self) -> int:
-        """The exit code, with the same meaning as in `precede check`."""
-        return verdict_exit_code(self.verdict, map(violation_exit_code, self.violations))
+    def failure_codes(self) -> list[int]:
+        """The code of each violation, as in `precede check`."""
+        return [*map(violation_exit_code, self.violations)]
 
     @property
     def shortest(self) -> Trace | None:

@@ -27,7 +27,7 @@ from precede.checker.core.semantics.explanations import explain_lasso, replay_an
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.recorder import record_trace
 from precede.checker.core.trace.values import printable
-from precede.checker.support.errors import HOLDS, INCOMPLETE, PrecedeError, UsageError
+from precede.checker.support.errors import PrecedeError, UsageError
 from precede.checker.support.formats.results import SHRUNK
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import INTERRUPTED, is_interrupt
@@ -191,11 +191,6 @@ class ShrinkResult(JobResult):
         if self.stopped is not None:
             return "stopped early"
         return "proved smallest" if self.is_smallest else "locally minimal"
-
-    @property
-    def exit_code(self) -> int:
-        """The exit code: 3 if shrinking was stopped early, else 0."""
-        return HOLDS if self.stopped is None else INCOMPLETE
 
     def lines(self) -> Iterator[str]:
         """Yield the report: how much was removed, how much remains, and whether a smaller violation can exist."""
