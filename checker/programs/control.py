@@ -36,6 +36,8 @@ NOTE, WARNING, INCOMPLETE = "note ", "warning ", "incomplete "
 """Prefixes of remarks whose text is shown with the verdict. The last also rules out "holds"."""
 PAUSED = "paused "
 """The prefix of a warning that the program was denied time, so that a run may only seem to be stuck."""
+SHARED = "shared "
+"""The prefix of a line of the user's code that draws a random value before the first `init`."""
 MAX_REMARKS = 20
 """Once this many remarks are kept, further notes and warnings are dropped."""
 
@@ -64,3 +66,14 @@ if __name__ == "__main__":
 def select_remarks(remarks: set[str], prefix: str) -> list[str]:
     """Return the remarks of one kind, without the prefix that names the kind."""
     return sorted(remark.removeprefix(prefix) for remark in remarks if remark.startswith(prefix))
+
+
+def explain_shared_draw(remarks: set[str]) -> str | None:
+    """Return a clause on a random value that all processes share, since one plays them all; None without one."""
+    places = select_remarks(remarks, SHARED)
+    if not places:
+        return None
+    return (
+        f"{places[0]} draws a random value while the file is loaded, so here all processes share it, as they would not "
+        "in a real system; draw it when a process starts, or make it a constant"
+    )

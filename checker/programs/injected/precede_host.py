@@ -381,6 +381,7 @@ def install() -> None:
     virtual.after_import("selectors", _patch_selectors)
     virtual.after_import("asyncio", _patch_asyncio)
     virtual.after_import("signal", lambda signal: virtual.report_alarms(signal, ALARMS))
+    virtual.watch_uvloop(lambda is_pending: virtual.remarks.add(ALARMS))
     while line := commands.readline():
         gc.freeze()  # else a collection in the child copies all pages
         child = os.fork()

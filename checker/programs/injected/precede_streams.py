@@ -35,6 +35,7 @@ STEP_NS = 10_000_000
 STATE_REQUEST = b"#state"
 THREADS = "warning the program starts threads, whose order was not controlled"
 REAL_TIMERS = 'incomplete the program sets real timers, which never fired in the search; answer with "timer" instead'
+OTHER_LOOP = "incomplete the program runs an event loop whose timers precede cannot see; use that of asyncio"
 _INIT, _SEED, _TIME, _JUMP = b'{"type":"init"', b',"seed":', b',"time":', b',"jump":true}'
 
 _read, _write, _sleep = os.read, os.write, time.sleep
@@ -54,6 +55,8 @@ _held_output: list[bytes] = []  # in bulk mode
 _owed_answers = 0  # in bulk mode, in place of `_unanswered`
 _queued_lines: deque[bytes] = deque()
 """When states are read: the lines that have arrived, and that the program has not been given yet."""
+_native_timers: list = []
+"""For each timer of uvloop, a function that says whether it is pending."""
 
 if _reads_states:
     import precede_state
@@ -192,8 +195,11 @@ def _end_step() -> bytes:
     if "random" not in _reported and _is_last_step_of_run():
         virtual.note_random_use()
     loop = sys.modules["asyncio"]._get_running_loop() if hasattr(sys.modules.get("asyncio"), "run") else None
-    if any(not timer.cancelled() for timer in getattr(loop, "_scheduled", ())):
+    _native_timers[:] = [is_pending for is_pending in _native_timers if is_pending()]
+    if _native_timers or any(not timer.cancelled() for timer in getattr(loop, "_scheduled", ())):
         virtual.remarks.add(REAL_TIMERS)
+    if loop and not hasattr(loop, "_scheduled") and type(loop).__module__ != "uvloop":
+        virtual.remarks.add(OTHER_LOOP)
     new = virtual.remarks - _reported
     _reported.update(new - {"clock"})
     _unanswered.popleft()
@@ -320,3 +326,4 @@ def install() -> None:
     virtual.after_import("selectors", _watch_selectors)
     _watch_select()
     virtual.after_import("signal", lambda signal: virtual.report_alarms(signal, REAL_TIMERS))
+    virtual.watch_uvloop(_native_timers.append)

@@ -19,6 +19,7 @@ const virtual = {
   now: EPOCH, // in milliseconds
   reads: 0,
   remarks: new Set(), // what precede is told with the next answer
+  hasSeed: false, // whether the first run has begun
   timers: new Map(),
   onTimerSet() {},
   real: { setTimeout, clearTimeout, setImmediate },
@@ -30,17 +31,90 @@ function readClock() {
   return (virtual.now += ++virtual.reads < BUSY_READS ? 0.001 : 1);
 }
 
-function patchClocks() {
-  const uptime = () => readClock() - EPOCH + UPTIME;
-  const RealDate = Date;
+// Makes `owner[name]` call `before` with its `this` and its arguments first. `before` may return other arguments.
+function intercept(owner, name, before) {
+  if (typeof owner?.[name] !== "function") return; // an older Node lacks it
+  owner[name] = new Proxy(owner[name], { apply: (real, self, values) => Reflect.apply(real, self, before(self, ...values) ?? values) });
+}
+
+// Replaces the getter of `owner[name]` by one that passes the value through `change`.
+function interceptGetter(owner, name, change) {
+  const { get } = Object.getOwnPropertyDescriptor(owner ?? {}, name) ?? {};
+  if (get) Object.defineProperty(owner, name, { get() { return change(get.call(this)); } });
+}
+
+// Returns the function that adds this remark.
+const remarkOn = (remark) => () => void virtual.remarks.add(remark);
+const remarkOnClock = (what) => remarkOn(`incomplete the program reads ${what}, which was not controlled`);
+
+// Returns the places of the running calls, such as "/a/b.js:3:14", the innermost first, without ours and Node's.
+const listCallers = () => (String(new Error().stack).match(/[^\s(]+:\d+:\d+/g) ?? []).filter((place) => !/^node:|[\\/]injected[\\/]\w+\.cjs:/.test(place));
+
+// Patches what the language itself offers. Each context of `vm` has a `global` of its own.
+function patchLanguage(global) {
+  const { Date: RealDate, Temporal, Intl } = global;
   RealDate.now = () => Math.floor(readClock());
-  globalThis.Date = RealDate.prototype.constructor = new Proxy(RealDate, {
+  global.Date = RealDate.prototype.constructor = new Proxy(RealDate, {
     construct: (target, values, subclass) => Reflect.construct(target, values.length ? values : [RealDate.now()], subclass),
     apply: () => new RealDate(RealDate.now()).toString(),
   });
-  performance.now = uptime;
+  global.Math.random = random;
+  if (Temporal) {
+    const instant = () => Temporal.Instant.fromEpochMilliseconds(RealDate.now());
+    const zoned = (zone = Temporal.Now.timeZoneId()) => instant().toZonedDateTimeISO(zone);
+    Object.assign(Temporal.Now, { instant, zonedDateTimeISO: zoned });
+    for (const kind of ["DateTime", "Date", "Time"]) Temporal.Now[`plain${kind}ISO`] = (zone) => zoned(zone)[`toPlain${kind}`]();
+  }
+  const formats = Intl?.DateTimeFormat.prototype;
+  interceptGetter(formats, "format", (format) => (date = RealDate.now()) => format(date));
+  intercept(formats, "formatToParts", (_, date = RealDate.now()) => [date]);
+}
+
+function patchContexts() {
+  const { Script } = require("vm"), { runInContext } = Script.prototype, patched = new WeakSet();
+  intercept(Script.prototype, "runInContext", (_, context) => {
+    if (patched.has(context)) return;
+    const global = runInContext.call(new Script("globalThis"), context);
+    if (global.Date !== Date) patchLanguage(global); // else the program has passed in its own
+    patched.add(context);
+  });
+}
+
+// Remarks on the time stamps that Node takes from the real clock. Libraries read those of files for their caches.
+function watchStamps() {
+  for (const [owner, name] of [[Event, "timeStamp"], [require("buffer").File, "lastModified"]]) {
+    const remark = remarkOnClock(`${owner?.name}.${name}`);
+    interceptGetter(owner?.prototype, name, (value) => (remark(), value));
+  }
+  const remark = remarkOnClock("the time of a file");
+  const isUsers = (place) => place && !place.includes("node_modules");
+  for (const name of ["atimeMs", "mtimeMs", "ctimeMs", "birthtimeMs"]) {
+    // The constructor assigns the field, which then becomes a getter of the object.
+    Object.defineProperty(Object.getPrototypeOf(require("fs").Stats.prototype), name, {
+      set(value) {
+        const get = () => (virtual.hasSeed && isUsers(listCallers()[0]) && remark(), value);
+        Object.defineProperty(this, name, { get, set: (other) => (value = other), enumerable: true, configurable: true });
+      },
+    });
+  }
+}
+
+function patchClocks() {
+  const uptime = () => readClock() - EPOCH + UPTIME;
+  performance.now = Object.getPrototypeOf(performance).now = uptime;
+  intercept(performance, "mark", (_, name, options) => [name, { ...options, startTime: options?.startTime ?? uptime() }]);
+  intercept(performance, "measure", (_, name, start, end) => {
+    const options = typeof start === "object" && start ? start : { start };
+    const hasEnd = (end ?? options.end) !== undefined || (options.start !== undefined && options.duration !== undefined);
+    if (!hasEnd) return [name, { ...options, end: uptime() }];
+  });
+  intercept(performance, "eventLoopUtilization", remarkOnClock("the utilization of its event loop"));
   Object.defineProperty(performance, "timeOrigin", { value: EPOCH - UPTIME, configurable: true });
-  process.uptime = () => uptime() / 1000;
+  process.uptime = require("os").uptime = () => uptime() / 1000;
+  // The program has used the processor all the time since it started.
+  const { resourceUsage } = process, microseconds = () => Math.round(uptime() * 1000);
+  process.cpuUsage = process.threadCpuUsage = ({ user } = { user: 0 }) => ({ user: microseconds() - user, system: 0 });
+  process.resourceUsage = () => ({ ...resourceUsage(), userCPUTime: microseconds(), systemCPUTime: 0 });
   process.hrtime = ([seconds, nanoseconds] = [0, 0]) => {
     const elapsed = Math.round(uptime() * 1e6) - seconds * 1e9 - nanoseconds;
     return [Math.floor(elapsed / 1e9), elapsed % 1e9];
@@ -58,7 +132,8 @@ function next32() {
   return result >>> 0;
 }
 
-virtual.reseed = (seed) => {
+virtual.reseed = (seed, isOfRun = true) => {
+  virtual.hasSeed = isOfRun;
   [a, b, c, counter] = [0, seed | 0, 0x9e3779b9 | 0, 1];
   for (let i = 0; i < 15; i++) next32();
 };
@@ -66,14 +141,22 @@ virtual.reseed = (seed) => {
 virtual.saveRandom = () => [a, b, c, counter];
 virtual.restoreRandom = (state) => ([a, b, c, counter] = state);
 
+// One process plays all, so they share a value that the user's code draws before the first `init`.
+function noteDraw() {
+  virtual.remarks.add("random");
+  if (virtual.hasSeed) return;
+  const place = listCallers().find((one) => !/node_modules.(uuid|nanoid|ulid)\b/.test(one));
+  if (place && !place.includes("node_modules")) virtual.remarks.add(`shared ${place.replace(/^.*[\\/]|:\d+$/g, "").replace(/:(?=\d+$)/, ", line ")}`);
+}
+
 // Returns a number in [0, 1) with 53 random bits.
 function random() {
-  virtual.remarks.add("random");
+  noteDraw();
   return ((next32() >>> 5) * 2 ** 26 + (next32() >>> 6)) / 2 ** 53;
 }
 
 function fill(target, offset = 0, size = undefined) {
-  virtual.remarks.add("random");
+  noteDraw();
   const unit = target.BYTES_PER_ELEMENT ?? 1;
   const all = ArrayBuffer.isView(target) ? new Uint8Array(target.buffer, target.byteOffset, target.byteLength) : new Uint8Array(target);
   const bytes = all.subarray(offset * unit, size === undefined ? undefined : (offset + size) * unit);
@@ -81,11 +164,11 @@ function fill(target, offset = 0, size = undefined) {
   return target;
 }
 
-function randomUUID() {
+function makeUUID(version) {
   const bytes = fill(Buffer.alloc(16));
-  // The bits that mark a UUID as a random one (version 4).
-  bytes[6] = (bytes[6] & 15) | 64;
-  bytes[8] = (bytes[8] & 63) | 128;
+  if (version === 7) bytes.writeUIntBE(Math.floor(readClock()), 0, 6);
+  bytes[6] = (bytes[6] & 15) | (version << 4);
+  bytes[8] = (bytes[8] & 63) | 128; // the variant
   return bytes.toString("hex").replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
 
@@ -96,8 +179,8 @@ const withCallback = (compute) => (...values) => {
 };
 
 function patchRandom() {
-  virtual.reseed(0);
-  Math.random = random;
+  virtual.reseed(0, false);
+  const randomUUID = () => makeUUID(4);
   Object.assign(crypto, {
     randomUUID,
     randomFillSync: fill,
@@ -105,7 +188,58 @@ function patchRandom() {
     randomBytes: withCallback((size) => fill(Buffer.alloc(size))),
     randomInt: withCallback((low, high) => (high === undefined ? Math.floor(random() * low) : low + Math.floor(random() * (high - low)))),
   });
+  for (const name of ["pseudoRandomBytes", "prng", "rng"]) Object.defineProperty(crypto, name, { value: crypto.randomBytes, configurable: true, writable: true });
+  if (crypto.randomUUIDv7) crypto.randomUUIDv7 = () => makeUUID(7);
   if (crypto.webcrypto) Object.assign(crypto.webcrypto, { randomUUID, getRandomValues: (target) => fill(target) });
+}
+
+// Remarks on the random numbers that native code draws.
+function watchRandom() {
+  const remark = (what) => remarkOn(`warning the program calls ${what}, whose random numbers were not controlled`);
+  const names = ["generateKey", "generateKeyPair", "generatePrime"].flatMap((name) => [name, `${name}Sync`]);
+  for (const name of [...names, "createDiffieHellman", "createDiffieHellmanGroup", "getDiffieHellman", "createECDH"]) intercept(crypto, name, remark(name));
+  intercept(crypto.webcrypto?.subtle, "generateKey", remark("generateKey"));
+  intercept(URL, "createObjectURL", remark("createObjectURL"));
+  const fs = require("fs"), remarkOnDevice = remarkOn("warning the program reads random numbers from a device, which were not controlled");
+  for (const [owner, name] of [[fs, "open"], [fs, "openSync"], [fs.promises, "open"]]) {
+    intercept(owner, name, (_, path) => void (/^\/dev\/u?random$/.test(path) && remarkOnDevice()));
+  }
+}
+
+// Replaces SQLite's functions of the time and of chance in a database, before its first statement.
+function patchSqlite() {
+  const { emitWarning } = process;
+  process.emitWarning = () => {}; // some versions call the module experimental
+  const Database = process.getBuiltinModule?.("node:sqlite")?.DatabaseSync;
+  process.emitWarning = emitWarning;
+  if (!Database?.prototype.function) return;
+  const { prepare } = Database.prototype, patched = new WeakSet();
+  let helper;
+  // Returns the function `name` with the virtual time for "now", at these positions of its arguments.
+  const replace = (name, ...positions) => (...values) => {
+    for (const position of positions) {
+      const given = position < values.length ? String(values[position]).toLowerCase() : "now";
+      // A modifier in this place follows an implied "now".
+      if (["now", "subsec", "subsecond"].includes(given)) values.splice(position, +(given === "now"), new Date().toISOString());
+    }
+    const statement = prepare.call((helper ??= new Database(":memory:")), `SELECT ${name}(${values.map(() => "?")}) AS result`);
+    statement.setReadBigInts(true); // a number would come back as a REAL
+    return statement.get(...values).result;
+  };
+  const patch = (database) => {
+    if (patched.has(database)) return;
+    // An index may call these, which SQLite allows only for a deterministic function.
+    const define = (name, deterministic, body) => database.function(name, { varargs: true, useBigIntArguments: true, deterministic }, body);
+    for (const name of ["date", "time", "datetime", "julianday", "unixepoch"]) define(name, true, replace(name, 0));
+    define("strftime", true, replace("strftime", 1));
+    define("timediff", true, replace("timediff", 0, 1));
+    for (const [suffix, name] of [["date", "date"], ["time", "time"], ["timestamp", "datetime"]]) define(`current_${suffix}`, false, replace(name, 0));
+    define("random", false, () => fill(Buffer.alloc(8)).readBigInt64LE());
+    define("randomblob", false, (size) => fill(Buffer.alloc(Math.max(1, Number(size)))));
+    patched.add(database);
+  };
+  for (const name of ["prepare", "exec", "createTagStore"]) intercept(Database.prototype, name, patch);
+  intercept(Database.prototype, "close", (database) => void patched.delete(database));
 }
 
 let lastTimerId = 0;
@@ -133,6 +267,7 @@ class Timer {
   unref() { this.isRef = false; return this; }
   hasRef() { return this.isRef; }
   [Symbol.toPrimitive]() { return this.id; }
+  [Symbol.dispose]() { this.close(); }
 }
 
 // Returns the timer that is due first, if there is one.
@@ -174,11 +309,11 @@ function patchTimers() {
 
 // Remarks on threads and processes, which have clocks of their own. `severity` is "warning" or "incomplete".
 function watchOthers(severity) {
-  const remark = () => virtual.remarks.add(`${severity} the program starts threads or processes, whose clocks and random numbers were not controlled`);
+  const remark = remarkOn(`${severity} the program starts threads or processes, whose clocks and random numbers were not controlled`);
   const children = require("child_process");
   process.on("worker", remark);
   for (const [owner, name] of [[children.ChildProcess.prototype, "spawn"], [children, "spawnSync"], [children, "execSync"], [children, "execFileSync"]]) {
-    owner[name] = new Proxy(owner[name], { apply: (...call) => (remark(), Reflect.apply(...call)) });
+    intercept(owner, name, remark);
   }
 }
 
@@ -233,8 +368,13 @@ virtual.writeAll = (bytes) => {
 };
 
 virtual.install = (severity) => {
+  patchLanguage(globalThis);
+  patchContexts();
   patchClocks();
   patchRandom();
+  patchSqlite();
+  watchStamps();
+  watchRandom();
   patchTimers();
   watchOthers(severity);
 };

@@ -121,8 +121,11 @@ def _qualify_by_control(result: Result, problem: Problem, program: Program) -> R
     uncontrolled = "; ".join(doubts)
     hides_repetition = result.bounds.self_addressed == "forbidden" and program.repeats_own_delivery()
     of_quiescence = {property_name(item) for item in problem.properties if depends_on_quiescence(item)}
+    shared = control.explain_shared_draw(remarks)
 
     def qualify(found: PropertyResult) -> PropertyResult:
+        if shared and found.verdict == Verdict.VIOLATED:
+            return PropertyResult(found.name, Verdict.INCOMPLETE, note=shared, empty=True, evaluated=found.evaluated)
         is_stuck = found.verdict == Verdict.VIOLATED and found.name in of_quiescence
         reason = "; ".join(program.list_timing_doubts()) if is_stuck else uncontrolled
         if reason and (found.verdict == Verdict.HOLDS or is_stuck):
