@@ -19,6 +19,7 @@ from zlib import crc32
 from precede.checker.imports.files import import_for_good
 from precede.models import Model
 from precede.models.catalog import CATALOG
+from precede.models.centralised import Centralised
 from precede.models.references import split_file_reference
 from precede.models.validation import find_mistake
 from precede.models.wrapped import WRAPPERS, wrapped
@@ -60,15 +61,17 @@ def load_model(spec: AnyModel) -> Model:
     return model
 
 
-def explain_end_of_total_order(model: Model) -> str | None:
-    """Return a warning if the model claims TotalOrder, which the hand-over at the end of an epoch does not keep."""
-    claims = type(model).claims  # `find_mistake` has not examined it
-    if not isinstance(claims, Container) or "TotalOrder" not in claims:
-        return None
-    return (
-        "the model claims TotalOrder, but total order ends when a member dies: the survivors may deliver the last "
-        "messages of that epoch in different orders. Their replicas then stay equal only if concurrent writes commute"
-    )
+def has_claim(model: Model, property: str) -> bool:
+    """Return whether a model says that it has this property."""
+    claims = model.claims  # `find_mistake` has not examined it
+    return isinstance(claims, Container) and property in claims
+
+
+def keeps_total_order(model: Model) -> bool:
+    """Return whether any two members deliver their common messages in one order, which a hand-over must then keep."""
+    # Its paper does not claim that, but one process puts all messages into a row.
+    is_sequenced = isinstance(model, Centralised) and model.path == "a"
+    return is_sequenced or has_claim(model, "TotalOrder")
 
 
 def _find_by_name(spec: str) -> Any:

@@ -22,7 +22,7 @@ from collections.abc import Callable, Collection, Container, Iterable, Iterator,
 from enum import Enum
 from typing import Any, NamedTuple
 
-from .algorithms import AnyModel, Identity, explain_end_of_total_order, find_code, load_model
+from .algorithms import AnyModel, Identity, find_code, load_model
 from .codec import Codec
 from .epoch import Epoch, Setup
 from .errors import AlgorithmError, SetupError, StateLost
@@ -396,7 +396,7 @@ class Core:
 
     def explain_no_handover(self) -> str | None:
         """Return why the survivors might differ if a member died now; None if no reason is known."""
-        return self._epoch.explain_no_handover() or explain_end_of_total_order(self.model)
+        return self._epoch.explain_no_handover()
 
     @property
     def undeliverable(self) -> Collection[Undeliverable]:
@@ -415,7 +415,8 @@ class Core:
 
     def take_output(self, reachable: Container[int] | None = None) -> Output:
         """Return what the inputs since the last call have produced. Frames for peers that are not `reachable` are kept
-        for a later call. Raises AlgorithmError if the model has failed in a step that no call had asked for."""
+        for a later call. Raises AlgorithmError if the model has failed in a step that no call had asked for, or
+        StateLost if the last messages of an epoch cannot be put into the model's total order."""
         self._drain_outbox()
         if self._epoch.failure:
             raise self._epoch.failure

@@ -25,13 +25,14 @@ from functools import partial
 from typing import NamedTuple
 from weakref import WeakSet
 
-from .algorithms import AnyModel, explain_end_of_total_order, explain_missing_source
+from .algorithms import AnyModel, explain_missing_source
 from .blocked_sends import BlockedSends
 from .core import Core, Dependency
 from .endpoints import Detours, Endpoints
 from .errors import NodeClosed, SetupError, StorageError, log
 from .event_log import DEFAULT_STEP_BYTES, EventLog, LogFields
 from .events import Delivery, Sent
+from .forked_loops import detach_loop
 from .group_commit import GroupCommit
 from .journal import Changes
 from .network import Network
@@ -213,8 +214,6 @@ class Driver:
             )
         else:
             self._open_log(stored)
-        if warning := explain_end_of_total_order(self.core.model):
-            self._warn(warning)
         if self.storage and (warning := explain_missing_source(self.core.model)):
             self._warn(warning)
         self.is_running = True
@@ -286,6 +285,8 @@ class Driver:
             self.storage.abandon()
         if hasattr(self, "network"):
             self.network.abandon()
+        if hasattr(self, "_loop"):
+            detach_loop(self._loop)
 
     def require_running(self) -> None:
         """Raise the failure, or NodeClosed."""

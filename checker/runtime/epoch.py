@@ -11,6 +11,7 @@ An epoch connects these parts, which know each member by its member rank:
     VectorClock      the stamps of this node's messages
     Retention        the delivered messages of others that a third member may lack
     Handover         passes those on and delivers them, if their sender leaves
+    DeliveryLog      the order of the latest deliveries, which such a hand-over continues if the model keeps one order
 """
 
 from __future__ import annotations
@@ -19,14 +20,14 @@ from collections.abc import Callable, Container, Mapping
 from typing import Any, NamedTuple
 
 from precede.models import Model, Packet
-from .algorithms import Identity
+from .algorithms import Identity, has_claim, keeps_total_order
 from .backlog import Backlog
 from .codec import Codec, unpack
 from .contents import ContentTable, RetainedCopies
 from .destinations import Destinations
 from .errors import AlgorithmError, FrameError, PeerRefused
 from .events import Sent, make_tuple
-from .frames import Frame, Report, encode_frame
+from .frames import MAX_PACKET_BYTES, Frame, Report, encode_frame
 from .handover import Handover
 from .inbox import Inbox
 from .journal import Journal, list_records
@@ -38,6 +39,7 @@ from .retention import Retention
 from .roster import Change, Roster, join_numbers
 from .scheduler import Scheduler
 from .stamps import UNKNOWN, VectorClock
+from .total_order import DeliveryLog, sort_totally
 
 MAX_UNSENT = 64
 """The most messages that a model may keep before it transmits them. Such a buffer is part of the model's state, which
@@ -100,6 +102,8 @@ class Epoch:
             self._rank, roster, self._process, self._packets, self.links, self._backlog, self._contents, self._copies,
             self._clock, self.retention, inbox, setup.is_overdue,
         )  # fmt: skip
+        self._log = DeliveryLog(processes, limit, journal) if keeps_total_order(model) else None
+        self.scheduler.delivered = self._log.new if self._log else None
         if roster.epoch > 1:  # a peer that is still in the epoch before would drop the packets
             for link in self.links.values():
                 link.hold_until_heard()
@@ -222,10 +226,27 @@ class Epoch:
             if rank not in leavers:
                 for packet in self._handover.build_packets(rank, leavers, undelivered, self.scheduler.sends):
                     link.enqueue(packet)
+        if self._log:
+            self._report_order(self._log, self._list_survivors(change), self._handover.list_open(leavers, undelivered))
 
-    def finish(self) -> None:
-        """Deliver what can be delivered without the model, and put the rest into `undeliverable`."""
+    def _list_survivors(self, change: Change) -> tuple[int, ...]:
+        return tuple(self.roster.ranks[member] for member in self.roster.members if change.keeps(member))
+
+    def _report_order(self, log: DeliveryLog, survivors: tuple[int, ...], open_messages: list[Content]) -> None:
+        log.keep_new(self._clock.delivered)
+        report = log.build_report(self._rank, survivors, open_messages)
+        if len(packet := encode_handover(report)) <= MAX_PACKET_BYTES:  # or else `finish` misses it, everywhere
+            self._handover.take(report)
+            for rank in survivors:
+                if rank != self._rank:
+                    self.links[rank].enqueue(packet)
+
+    def finish(self, change: Change) -> None:
+        """Deliver what can be delivered without the model, and put the rest into `undeliverable`. Raises OrderLost."""
         deliverable, rest = self._handover.divide([content for content, _ in self.list_undelivered()])
+        if self._log and deliverable and len(survivors := self._list_survivors(change)) > 1:
+            reports = [self._handover.reports.get((rank, survivors)) for rank in survivors]
+            deliverable = sort_totally(deliverable, reports, has_claim(self._process.model, "CausalOrder"))
         self.scheduler.deliver_handed(deliverable)
         self.undeliverable = self._handover.sort_causally(rest)
 
@@ -243,6 +264,8 @@ class Epoch:
         """Return the frames that are due, each with its peer. The state must be stored before they leave."""
         is_busy, may_release = self._is_busy(), not self._inbox.is_full
         self.retention.keep_new()
+        if self._log:
+            self._log.keep_new(self._clock.delivered)
         baseline, stable = self._publish_baseline(), self._list_stable()
         last = tuple(map(min, self._clock.list_last_sends(), stable))
         frames = []
@@ -389,6 +412,8 @@ class Epoch:
             self._clock.upgrade(scheduler.sends, self._contents.last_delivered)
         self.retention.restore(stored, self._packets.read_content)
         self._handover.restore(stored, self._packets)
+        if self._log:
+            self._log.restore(stored, self._clock.delivered)
         self._inbox.restore(deliveries, [data for _, data in list_records(stored, "delivery")])
 
     def retain_own_messages(self, stored: Mapping[str, bytes]) -> None:

@@ -43,6 +43,19 @@ class Removed(StateLost):
     """The other members have removed or replaced this node, so it must not go on."""
 
 
+class OrderLost(StateLost):
+    """This node might deliver the last messages of an epoch in another order than a peer, so it must not go on.
+
+    The argument says why, as a clause.
+    """
+
+    def __str__(self) -> str:
+        return (
+            f"the total order of the last messages of the epoch is not known, since {super().__str__()}: let the other "
+            "members replace this node with change_members"
+        )
+
+
 class ChangeConflict(NodeError):
     """The members ask for different changes, or another change has been made. The node can go on."""
 
@@ -56,7 +69,7 @@ class UnhandledDelivery(NodeError):
 
 
 class MessagesLost(NodeError):
-    """A node without a file has closed, and messages that only it had are lost."""
+    """A node without a file has closed, and messages that only it had, or that it had not read, are lost."""
 
 
 class StorageError(NodeError):

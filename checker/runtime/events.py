@@ -120,8 +120,8 @@ class Status(_StatusFields):
     `held_back` have arrived and wait for others, `unconfirmed` are delivered and wait for the application, and
     `undeliverable` wait for `dismiss`. `change` says what a change of the members waits for, `failure` why the node has
     stopped, and `blocked` what its sends wait for; each is None otherwise. `retained` counts the messages of others
-    that are kept in case their sender dies, and `no_handover` says why the survivors might then differ, if they might:
-    always for a model that claims TotalOrder. The fields up to `failure` form a named tuple.
+    that are kept in case their sender dies, and `no_handover` says why the survivors might then differ, if they might.
+    The fields up to `failure` form a named tuple.
     """
 
     blocked: str | None = None

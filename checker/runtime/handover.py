@@ -3,6 +3,7 @@
 When all models are frozen, each survivor passes on the messages of the leavers that it has and another survivor may
 lack. When the epoch ends, each delivers what it has and its model has not delivered, in the order of the stamps. The
 model takes no part in that: its control information is made for one destination, and its coordinator may be gone.
+`total_order` sorts these messages anew for a model that keeps one order.
 
 A message is delivered only if none for this process can be missing from its past. A *skip* `(last, number)` says that a
 sender sent nothing for this process after its message `last`, up to `number`. For each sender, the skips and the stamps
@@ -22,7 +23,7 @@ from math import inf
 from .contents import MessageId
 from .errors import FrameError
 from .journal import Journal, list_records
-from .packets import Content, PacketCodec, Skips, encode_handover
+from .packets import Content, Handed, OrderReport, PacketCodec, Skips, encode_handover
 from .retention import Retention
 from .stamps import PARTIAL, UNKNOWN, Stamp, VectorClock, read_stamp
 
@@ -38,6 +39,8 @@ class Handover:
         self._handed: dict[MessageId, Content] = {}
         """The messages for this process that it has got from others than their senders."""
         self._skips: defaultdict[int, set[tuple[int, int]]] = defaultdict(set)
+        self.reports: dict[tuple[int, tuple[int, ...]], OrderReport] = {}
+        """By member and survivors, the first report. A repeated one may differ, and not reach all in time."""
         self._records = 0
 
     def build_packets(
@@ -62,9 +65,17 @@ class Handover:
             if skips:
                 yield encode_handover(Skips(sender, tuple(skips.items())))
 
-    def take(self, item: Content | Skips) -> None:
+    def list_open(self, leavers: Collection[int], undelivered: list[Content]) -> list[Content]:
+        """Return the messages that this process may yet deliver, or may pass on."""
+        kept = (content for sender in leavers for content in self._retention.list_kept(sender))
+        return [*self._handed.values(), *undelivered, *kept]
+
+    def take(self, item: Handed) -> None:
         """Keep what a survivor has handed over, unless it is here already. Raises FrameError."""
-        if isinstance(item, Skips):
+        if isinstance(item, OrderReport):
+            if self.reports.setdefault((item.member, item.survivors), item) is not item:
+                return
+        elif isinstance(item, Skips):
             if self._skips[item.sender].issuperset(item.pairs):
                 return
             self._skips[item.sender].update(item.pairs)

@@ -11,6 +11,7 @@
 | `copy:P:N` | this node's message N, which such a model has not transmitted straight to P, until P has delivered it |
 | `kept:N` | delivered messages of one sender, until all their destinations have them |
 | `stable:S` | how far each process has the messages of process S |
+| `order:N` | the order of some of the latest deliveries, if the model keeps a total order |
 | `handed:N` | what a survivor has handed over, until the epoch ends |
 | `outbox:N` | a message that the node has accepted, until the model can send it |
 | `undeliverable:N` | a message that will never be delivered, until the application dismisses it |
@@ -29,7 +30,7 @@ import msgpack
 from .codec import unpack
 
 STORED_VERSION = 4
-EPOCH_KINDS = ("out:", "held:", "content:", "copy:", "kept:", "stable:", "handed:")
+EPOCH_KINDS = ("out:", "held:", "content:", "copy:", "kept:", "stable:", "order:", "handed:")
 """The records that end with their epoch."""
 _NUMBERED_KINDS = (*EPOCH_KINDS, "delivery:", "outbox:", "undeliverable:")
 

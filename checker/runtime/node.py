@@ -80,7 +80,7 @@ def connect(
         limit: How many packets may be on their way to one peer or wait there, and how many deliveries may be
             unconfirmed, before `send` waits. Each counts once more for every full 4 KiB.
         linger: For how many seconds closing waits until the peers have acknowledged all that was sent.
-            Without `path` it then raises MessagesLost, unless this is 0.
+            Without `path` it then raises MessagesLost for messages that are not sent or not read, unless this is 0.
         self_addressed: Let messages go to their own sender, through the algorithm. None: as the model declares.
         group: A name for this life of the group. Peers and files with another name, or with none, are refused.
         epoch: For a member that joins or replaces another: the epoch that `change_members` begins with it.
@@ -185,6 +185,8 @@ class Node:
             return "the transaction of a delivery has failed: retry it, or give it up with `await node.confirm(...)`"
         if not self._seen_undeliverable.issuperset(core.undeliverable):
             return "it has undeliverable messages: read them first, with node.undeliverable()"
+        if unread := len(self._driver.deliveries) + len(core.waiting()):
+            return f"{unread:,} of the messages to it were never read: read them first, or give linger=0 to drop them"
         return None
 
     def __await__(self) -> Generator[Any, None, Self]:

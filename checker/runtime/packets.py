@@ -16,6 +16,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import lru_cache
+from itertools import chain
 from struct import Struct
 from typing import Any, NamedTuple
 
@@ -29,8 +30,8 @@ from .frames import MAX_PACKET_BYTES
 from .process import Transmission
 
 HANDOVER = b"\xc1"
-"""MessagePack never uses this byte. Here it starts a packet that is not for the model, when an epoch ends: either
-`Skips`, or the `[message, clock, payload, stamp]` of a message that may not have reached its destination."""
+"""MessagePack never uses this byte. Here it starts a packet that is not for the model, when an epoch ends: `Skips`,
+an `OrderReport`, or the `[message, clock, payload, stamp]` of a message that may not have reached its destination."""
 _STAMPED, _STAMP_HEADER, _AFTER_STAMP = b"\x82\x01\xc6", Struct(">3sI"), b"\x01"
 """The start of the map up to the length of its stamps; that with the length; and its second key."""
 
@@ -53,6 +54,25 @@ class Skips(NamedTuple):
 
     sender: int
     pairs: tuple[tuple[int, int], ...]
+
+
+class OrderReport(NamedTuple):
+    """What `member` tells the other `survivors` of a change, so that all find one order (`total_order`).
+
+    It travels as `[0, [{0: fields, 1: nil}]]`. A peer of 0.16 reads that as the skips of no process, and ignores it.
+    """
+
+    member: int
+    survivors: tuple[int, ...]
+    forgotten: tuple[int, ...]
+    """By sender, the highest number that the member may have delivered before those in `delivered`."""
+    delivered: tuple[tuple[int, int], ...]
+    """The sender and the number of its latest deliveries, in their order."""
+    open_messages: tuple[Content, ...]
+    """Without their payloads."""
+
+
+Handed = Content | Skips | OrderReport
 
 
 @dataclass(slots=True)
@@ -133,18 +153,29 @@ class PacketCodec:
         except (TypeError, ValueError) as error:
             raise FrameError(f"a packet of process {sender} has the wrong fields") from error
 
-    def decode_handover(self, data: bytes) -> Content | Skips:
+    def decode_handover(self, data: bytes) -> Handed:
         """Undo `encode_handover`. Raises FrameError."""
         require_shallow(data[1:])
         try:
             if len(fields := unpack(data[1:])) != len(Skips._fields):
                 return self.read_content(fields)
             sender, pairs = fields
+            if sender == 0 and len(pairs) == 1 and type(pairs[0]) is dict:
+                return self._read_order_report(*pairs[0].get(0, ()))
             if type(sender) is not int or any(tuple(map(type, pair)) != (int, int) for pair in pairs):
                 raise TypeError("not skips")
             return Skips(sender, tuple(map(tuple, pairs)))
         except (TypeError, ValueError) as error:
             raise FrameError("a packet has the wrong fields") from error
+
+    def _read_order_report(
+        self, member: Any, survivors: Any, forgotten: Any, delivered: Any, headers: Any
+    ) -> OrderReport:
+        numbers = (member, *survivors, *forgotten, *chain.from_iterable(delivered))
+        if {*map(type, numbers)} != {int} or len(forgotten) != len(self._members) + 1:
+            raise TypeError("not a report")
+        contents = tuple(map(self.read_content, headers))
+        return OrderReport(member, tuple(survivors), tuple(forgotten), tuple(map(tuple, delivered)), contents)
 
     def read_content(self, fields: Any) -> Content:
         """Undo `flatten_content` or `flatten_stamped`. Raises TypeError or ValueError."""
@@ -176,9 +207,13 @@ def flatten_stamped(content: Content) -> tuple[Any, ...]:
     return _flatten_message(content.message), content.clock, content.payload, content.stamp
 
 
-def encode_handover(item: Content | Skips) -> bytes:
+def encode_handover(item: Handed) -> bytes:
     """Return a packet that starts with `HANDOVER`."""
-    tree = item if isinstance(item, Skips) else flatten_stamped(item) if item.stamp else flatten_content(item)
+    tree: tuple[Any, ...]
+    if isinstance(item, OrderReport):
+        tree = 0, [{0: (*item[:-1], list(map(flatten_stamped, item.open_messages))), 1: None}]
+    else:
+        tree = item if isinstance(item, Skips) else flatten_stamped(item) if item.stamp else flatten_content(item)
     packed: bytes = msgpack.packb(tree, buf_size=1024)
     return HANDOVER + packed
 

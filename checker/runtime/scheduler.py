@@ -57,6 +57,8 @@ class Scheduler:
         self.history: list[Sent | Delivery] = []
         self.step_records: list[StepRecord] | None = None
         """If this is a list, it collects a record of each step."""
+        self.delivered: list[Message] | None = None
+        """If this is a list, it collects the delivered messages, with the model's numbers."""
         # Counters
         self.sends = 0
         self.events = 0
@@ -309,6 +311,8 @@ class Scheduler:
         roster, position = self._roster, self._inbox.count + 1
         sender, number, to = content.message
         self._retention.new[sender].append(content)
+        if self.delivered is not None:
+            self.delivered.append(content.message)
         if roster.epoch == 1:
             delivery = make_tuple(Delivery, (sender, number, to, content.payload, self.events, position, has_more))
         else:

@@ -66,7 +66,7 @@ class Succession:
         if (change := self.transition.advance()) is None:
             return None
         ended, roster = self.epoch, self.epoch.roster
-        ended.finish()
+        ended.finish(change)
         if self._setup.journal:
             self._setup.journal.remove_kinds(EPOCH_KINDS)
         sends, events = roster.earlier_sends + ended.scheduler.sends, roster.earlier_events + ended.scheduler.events

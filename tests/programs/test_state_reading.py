@@ -221,7 +221,7 @@ OPAQUE = {
     "open file": (in_loop("pass", "file.write('.')", "import io\nfile = io.StringIO()"), "StringIO"),
     "environment": (in_loop("pass", "os.environ['N'] = '1'", "import os"), "module os"),
     "clock": (in_loop("pass", "time()", "from time import time"), "a clock"),
-    "random": (in_loop("pass", "draw()", "from random import random as draw"), "Random"),
+    "random": (in_loop("pass", "draw()", "from random import random as draw"), "random numbers"),
     "logging": (in_loop("pass", "log.setLevel(log.level + 1)", "import logging\nlog = logging.getLogger()"), "logging"),
     "cache": (in_loop("pass", "f(line)", "import functools\nf = functools.cache(len)"), "_lru_cache_wrapper"),
     "array": (in_loop("pass", "a.append(0)", "import array\na = array.array('b')"), "array"),

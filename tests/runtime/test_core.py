@@ -233,7 +233,7 @@ class TestLimits:
         group = Group(model, durable=True)
         group.run_at_random(15)
         group.exchange_heartbeats()
-        assert [{key.split(":")[0] for key in disk} for disk in group.disks.values()] == [
+        assert [{key.split(":")[0] for key in disk} - {"order"} for disk in group.disks.values()] == [
             {"node", "stable", "state"}
         ] * 3
 

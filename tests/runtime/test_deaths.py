@@ -12,14 +12,6 @@ from tests.common.support.nodes import in_event_loop, is_waiting, read, wait_unt
 from tests.runtime.test_handover import list_undeliverable, remove
 
 
-@pytest.mark.parametrize(("model", "warns"), [("lamport", True), ("abcast", True), ("ks", False)])
-@in_event_loop
-async def test_a_model_that_claims_total_order_gets_a_warning(model, warns, ports, caplog):
-    async with ports.node(1, model, processes=3) as node:
-        assert ("total order ends when a member dies" in (node.status().no_handover or "")) == warns
-    assert caplog.text.count("total order ends when a member dies") == warns
-
-
 @pytest.mark.parametrize(("first", "second", "reader"), list(permutations([1, 2, 3])))
 def test_undeliverable_messages_come_in_causal_order(first, second, reader):
     group = Group("ks", processes=4, durable=True)

@@ -102,6 +102,20 @@ class TestFailedTransactions:
 
 
 class TestClosing:
+    @in_event_loop
+    async def test_unread_deliveries_are_a_loss(self, ports):
+        with pytest.raises(MessagesLost, match="2 of the messages to it were never read"):
+            async with start_with_deliveries(ports, None, linger=5) as one:
+                await one.receive()
+
+    @in_event_loop
+    async def test_they_may_be_dropped_on_purpose_or_by_an_exception_or_stay_in_a_file(self, ports, path):
+        async with start_with_deliveries(ports, path, linger=5 if path else 0):
+            pass
+        with pytest.raises(ZeroDivisionError):
+            async with start_with_deliveries(ports, None, linger=5):
+                raise ZeroDivisionError
+
     @pytest.mark.parametrize("is_block", [False, True])
     @in_event_loop
     async def test_it_raises_once_if_a_peer_lacks_packets(self, is_block, ports):

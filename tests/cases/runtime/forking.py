@@ -4,7 +4,7 @@ import asyncio
 import os
 import socket
 import sys
-from contextlib import suppress
+import time
 
 from precede.runtime import NodeClosed, connect
 
@@ -36,14 +36,11 @@ async def send():
                 return None if HOW == "return" else sys.exit()
         if HOW != "stay":
             os.waitpid(child, 0)
+        async with asyncio.timeout(20):  # the child has left the pipe that wakes the loop alone
+            await asyncio.to_thread(time.sleep, 0.01)
         await one.send(b"after")
         print((await asyncio.wait_for(two.receive(), 20)).payload.decode(), flush=True)
         os._exit(0)
-
-
-async def send_until_exit():
-    with suppress(SystemExit):  # in a forked child, asyncio loses an exception that leaves a task, and hangs
-        await send()
 
 
 async def restart():
@@ -57,5 +54,4 @@ if sender := os.fork():
     os.waitpid(sender, 0)
     asyncio.run(restart())
 else:
-    # asyncio.run would wait for the other tasks, which a forked child cannot resume.
-    asyncio.new_event_loop().run_until_complete(send_until_exit())
+    asyncio.run(send())
