@@ -30,12 +30,12 @@ from precede.models import Model
 from .distance import measure_distance
 from .inference import infer_headers
 from .names import find_names
-from .parts import SAME, Part, Parts, collect_cells, list_parts
+from .parts import ANY, INDEX_PLACEHOLDER, SAME, Cell, Part, Parts, collect_cells, describe_path, list_parts
 from .random_runs import list_walk_seeds
 from .refutation import MAX_STATES, PROMPTNESS, Failure, Tester, find_failure
 from .removal_proof import RemovalProver
 from .result import HeaderResult, Need, PartResult
-from .shapes import AUTHOR, RELAY, SENDER, Shape
+from .shapes import AUTHOR, RELAY, SENDER, Scalar, Shape
 from .trials import GROWTH, Test, Trials
 
 SAMPLED_RUNS = 40
@@ -212,6 +212,20 @@ class HeaderAnalysis:
         result.parts += [
             self._describe_kept(part, *self._recall_failure(part)) for part in self._list_kept(self._refuted)
         ]
+        result.opaque = self._describe_opaque()
+
+    def _describe_opaque(self) -> str | None:
+        """Return a clause on a value that stays in the header, and of which a part might go."""
+        gone = collect_cells(self.removed)
+        for shape in self.trials.headers.walk():
+            if (
+                isinstance(shape, Scalar)
+                and shape.opaque
+                and any(Cell(shape, each) not in gone for each in shape.roles)
+            ):
+                path = describe_path(INDEX_PLACEHOLDER.sub(ANY, shape.path))
+                return f"{path} is {shape.opaque}, and was not taken apart; send tuples, dicts or objects instead"
+        return None
 
     def _select(self) -> None:
         """Remove each candidate in turn that passes the cheap tests, unless its earlier refutation still applies."""

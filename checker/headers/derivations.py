@@ -11,7 +11,7 @@ from contextlib import suppress
 from numbers import Real
 from typing import Any
 
-from .shapes import SEQUENCES, Roles, Sample
+from .shapes import DICTS, SEQUENCES, Roles, Sample
 
 Expressions = dict[str, Callable[[Sample], Any]]
 """Functions of a sample, by their text for the report."""
@@ -62,9 +62,9 @@ def list_subscripts(derivation: str) -> Roles:
 
 def _list_numbers(value: Any) -> list[Any]:
     """Return the numbers of a vector or a matrix. Raises TypeError for anything else."""
-    if not isinstance(value, (dict, *SEQUENCES)):
+    if not isinstance(value, (*DICTS, *SEQUENCES)):
         raise TypeError
-    items = value.values() if isinstance(value, dict) else value
+    items = value.values() if isinstance(value, DICTS) else value
     numbers: list[Any] = []
     for item in items:
         numbers += [item] if isinstance(item, Real) else _list_numbers(item)
@@ -74,9 +74,9 @@ def _list_numbers(value: Any) -> list[Any]:
 def _look_up(sample: Sample, *processes: int) -> Any:
     """Return the item of a vector or a matrix for these processes."""
     value = sample.value
-    if isinstance(value, dict) and processes in value:
+    if isinstance(value, DICTS) and processes in value:
         return value[processes]
     for process in processes:
         from_end = process - 1 - sample.processes  # works for n items, and for n + 1 with an unused first one
-        value = value.get(process, 0) if isinstance(value, dict) else value[from_end]
+        value = value.get(process, 0) if isinstance(value, DICTS) else value[from_end]
     return value

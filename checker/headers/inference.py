@@ -9,18 +9,22 @@ on the way to the value (its index), `*` for any other data, and braces for a me
 
 from __future__ import annotations
 
+import re
 from collections import Counter, defaultdict, deque
 from collections.abc import Hashable, Iterable, Sequence
 from enum import Enum
 from itertools import product
+from math import inf
 from numbers import Integral, Real
 from typing import Any, NamedTuple
 
 import numpy as np
 
+from precede.checker.core.model_calls.values import type_with_article
 from precede.models import Message, Packet, Signal
 from .derivations import DERIVATIONS, ENVELOPE, find_equal, list_subscripts
 from .shapes import (
+    DICTS,
     PLAIN_ROLES,
     RELAYED_ROLES,
     SEQUENCES,
@@ -46,6 +50,8 @@ MAX_DEPTH = 7
 """Deeper values are not taken apart. A header that holds earlier headers has no greatest depth."""
 MAX_VARIANTS = 8
 """With more different tags or sets of keys than this, the strings are taken for data."""
+MAX_COUNTER = 10_000
+"""No counter gets so far in the sampled runs. A larger number packs several, or is a hash."""
 MAX_INDEX_DEPTH = 2
 """A member of a collection is searched for processes down to so many nested fields."""
 
@@ -103,26 +109,39 @@ def _infer(samples: Sequence[Sample], at: _Position) -> Shape:
 
 def _choose_shape(samples: Sequence[Sample], at: _Position) -> Shape:
     values = [sample.value for sample in samples]
-    if not values or at.depth > MAX_DEPTH:
+    if all(value is None for value in values):
         return Scalar(None)
+    if at.depth > MAX_DEPTH:
+        return Scalar(None, opaque="nested too deeply")
     if all(isinstance(value, Real | np.bool_) for value in values):
         smallest = min(values)
         default = smallest.item() if isinstance(smallest, np.generic) else smallest
-        return Scalar(default, at.is_indexed)
+        is_packed = len({value for value in values if MAX_COUNTER < abs(value) < inf}) > MAX_VARIANTS
+        return Scalar(default, at.is_indexed, opaque="a large number" if is_packed else None)
     if len(forms := _list_forms(values)) > 1:
         return _infer_variants(samples, forms, at)
     first = values[0]
     if isinstance(first, str | bytes | Enum):
-        return Scalar(min(values, key=repr), at.is_indexed)
+        is_word = isinstance(first, Enum) or _are_words(samples)
+        opaque = None if is_word else "text" if isinstance(first, str) else "bytes"
+        return Scalar(min(values, key=repr), at.is_indexed, opaque=opaque)
     if isinstance(first, Message):  # the application's data, which can only be left out as a whole
         return Scalar(None)
     if vector := _infer_vector(samples, at):
         return vector
     if selectors := _list_fields(values):
         return _infer_struct(samples, selectors, at)
-    if isinstance(first, (dict, set, frozenset, *SEQUENCES)):
+    if isinstance(first, (*DICTS, set, frozenset, *SEQUENCES)):
         return _infer_collection(samples, at)
-    return Scalar(None)
+    is_constant = len({repr(value) for value in values}) == 1
+    return Scalar(None, opaque=None if is_constant else type_with_article(first))
+
+
+def _are_words(samples: Sequence[Sample]) -> bool:
+    """Return whether strings or bytes are a few words, such as the kinds of packets or the names of processes."""
+    distinct = {sample.value for sample in samples}
+    are_few = len(distinct) <= max(MAX_VARIANTS, *(sample.processes for sample in samples))
+    return are_few and all(len(value) < 2 or re.fullmatch(r"b?'[\w -]*'", repr(value)) for value in distinct)
 
 
 def _infer_variants(samples: Sequence[Sample], forms: Sequence[Form], at: _Position) -> Variants:
@@ -154,7 +173,9 @@ def _list_forms(values: Sequence[Any]) -> list[Form]:
     (cls,) = classes
     tags: Iterable[Hashable] = ()
     # Keys such as "p1" name processes or messages, and not fields.
-    if cls is dict and all(isinstance(key, str) and not key[-1:].isdigit() for value in values for key in value):
+    if issubclass(cls, DICTS) and all(
+        isinstance(key, str) and not key[-1:].isdigit() for value in values for key in value
+    ):
         tags = map(frozenset, values)
     elif cls in (tuple, list) and all(value and isinstance(value[0], str) for value in values):
         layouts = {tuple(map(type, value)) for value in values}
@@ -185,7 +206,7 @@ def _list_own_fields(value: Any) -> tuple[Selector, ...]:
         return tuple(Selector(name, is_attribute=True) for name in value._fields)
     if isinstance(value, tuple | list):
         return tuple(Selector(position) for position in range(len(value)))
-    if isinstance(value, dict):
+    if isinstance(value, DICTS):
         is_struct = all(type(key) is str for key in value)
         return tuple(map(Selector, value)) if is_struct else ()
     if isinstance(value, Enum | set | frozenset | deque) or callable(value):
@@ -232,7 +253,7 @@ def _infer_struct(samples: Sequence[Sample], selectors: Sequence[Selector], at: 
 def _infer_collection(samples: Sequence[Sample], at: _Position) -> Collection:
     """Infer a dense table, whose keys never vary, or else a collection of entries that can be left out."""
     cls = type(samples[0].value)
-    is_dict = issubclass(cls, dict)
+    is_dict = issubclass(cls, DICTS)
     members = [s.descend(member) for s in samples for member in s.value]  # of a dict, the keys
     pattern, indices = _find_indices(members, path=(), outer=len(samples[0].indices))
     is_tuple, has_data = pattern.startswith("("), "*" in pattern
@@ -258,7 +279,7 @@ def _has_fixed_keys(samples: Sequence[Sample], indices: Sequence[Index]) -> bool
     """Return whether the receiver can know the keys of a dict, or the indices of the members, without being told."""
     key_sets, sizes = defaultdict(set), defaultdict(set)  # by what the receiver knows
     for s in samples:
-        if isinstance(s.value, dict):
+        if isinstance(s.value, DICTS):
             keys = list(s.value)
         else:
             keys = [tuple(index.read(member) for index in indices) for member in s.value]

@@ -31,6 +31,7 @@ from precede.models import Model, Packet, Signal, Step
 from .parts import ANY, SAME, Part, collect_cells, is_outer_table
 from .shapes import (
     AUTHOR,
+    DICTS,
     RECEIVER,
     RELAY,
     SENDER,
@@ -198,13 +199,13 @@ class ExpressionWriter:
     def _test_form(self, form: Form, value: str) -> str:
         if form.tag is None:
             return f"isinstance({value}, {self._refer_to(form.cls)})"
-        tag = f"frozenset({value})" if form.cls is dict else f"{value}[0]"
+        tag = f"frozenset({value})" if issubclass(form.cls, DICTS) else f"{value}[0]"
         return f"{tag} == {self._refer_to(form.tag)}"
 
     def _rebuild_struct(self, shape: Struct, value: str, indices: tuple[str, ...], is_removed: bool) -> str:
         cls = shape.cls
         fields = {at: self.reduce(field, f"{value}{at}", indices, is_removed) for at, field in shape.fields.items()}
-        if issubclass(cls, dict):
+        if issubclass(cls, DICTS):
             return self._convert_dict(cls, value, ", ".join(f"{at.key!r}: {new}" for at, new in fields.items()))
         if not next(iter(fields)).is_attribute:
             items = ", ".join(fields.values())

@@ -115,6 +115,8 @@ class HeaderResult(JobResult):
     """A run in which the model is wrong even with its whole header."""
     hint: str | None = None
     """A line before the report, if the `fault` may be due to an option."""
+    opaque: str | None = None
+    """A clause on a value in the header that may have parts, which were not examined."""
     evaluated: int = 0
     """The number of sampled packets and signals."""
     stopped: str | None = None
@@ -142,6 +144,8 @@ class HeaderResult(JobResult):
         undecided = [part.label for part in self.parts if part.need is Need.UNDECIDED]
         if undecided:
             return f"it is not known whether {undecided[0]} is needed"
+        if self.opaque:
+            return self.opaque
         remedy = "look at why `send` returns no step"
         return require_evidence(Verdict.HOLDS, self.evaluated, reason="no packet is sent", remedy=remedy).note or None
 
@@ -197,8 +201,8 @@ class HeaderResult(JobResult):
         for section in (self._format_parts, self._format_evidence, *details, self._format_wait):
             if lines := list(section()):
                 yield from ("", *lines)
-        if self.stopped and self.removable:
-            yield from ("", f"the rest is incomplete: {self.stopped}")
+        if self.removable and (reason := self.stopped or self.opaque):
+            yield from ("", f"the rest is incomplete: {reason}")
 
     @property
     def _bound(self) -> str:

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from precede.models import Packet, Signal
+from precede.models.introspection import FROZEN_DICT
 
 SENDER, RECEIVER, AUTHOR, RELAY = "sender", "receiver", "author", "relay"
 Roles = tuple[str, ...]
@@ -25,6 +26,7 @@ Roles = tuple[str, ...]
 PLAIN_ROLES, RELAYED_ROLES = (SENDER, RECEIVER), (AUTHOR, RELAY, RECEIVER)
 """The roles that a packet defines. A process that has several of them counts as the first."""
 Indices = tuple[int, ...]
+DICTS: tuple[Any, ...] = tuple(filter(None, (dict, FROZEN_DICT)))
 SEQUENCES = (tuple, list, deque, np.ndarray)
 
 
@@ -157,6 +159,8 @@ class Scalar(Shape):
     """Whether it stands in a vector or a collection, where a sparse encoding would omit the default."""
     key: Key | None = None
     """Set for the k of a pair (k, count) that is there for every k."""
+    opaque: str | None = None
+    """What it is, such as "text", if it may have parts that precede cannot see."""
 
     def is_blank(self, value: Any) -> bool:
         """Return whether the value is the default."""
@@ -247,7 +251,7 @@ class Collection(Shape):
     @property
     def is_dict(self) -> bool:
         """Whether `indices` refer to its keys, and `item` to its values."""
-        return issubclass(self.cls, dict)
+        return issubclass(self.cls, DICTS)
 
     @property
     def children(self) -> tuple[Shape, ...]:
@@ -256,7 +260,7 @@ class Collection(Shape):
 
     def _split(self, value: Any) -> Iterator[tuple[Shape, Any, Indices]]:
         for member in value:
-            item = value[member] if isinstance(value, dict) else member
+            item = value[member] if isinstance(value, DICTS) else member
             yield self.item, item, tuple(index.read(member) for index in self.indices)
 
     def is_blank(self, value: Any) -> bool:
@@ -264,7 +268,7 @@ class Collection(Shape):
         return len(value) == 0
 
     def _count(self, value: Any, removed: Container[Shape]) -> int:
-        return sum(self.item.count_entries(x, removed) for x in (value.values() if isinstance(value, dict) else value))
+        return sum(self.item.count_entries(x, removed) for x in (value.values() if isinstance(value, DICTS) else value))
 
 
 class Form(NamedTuple):
@@ -277,7 +281,7 @@ class Form(NamedTuple):
         """Return whether a value has this form."""
         if self.tag is None:
             return type(value) is self.cls
-        return bool(self.tag == (frozenset(value) if isinstance(value, dict) else value[0]))
+        return bool(self.tag == (frozenset(value) if isinstance(value, DICTS) else value[0]))
 
 
 @dataclass(eq=False)

@@ -1,6 +1,7 @@
 """Tests of `precede minimal` for models that declare no facts: which parts of a header can go, and which cannot."""
 
 import json
+from builtins import frozendict
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from itertools import permutations, product
@@ -355,3 +356,36 @@ def test_ctrl_c_leaves_an_incomplete_table_of_the_parts_that_are_known_to_be_nee
 def test_options_for_declared_facts_are_refused(capsys):
     assert run(["minimal", "rst", "--more", "2"]) == 2
     assert "is for the declared facts" in capsys.readouterr().err
+
+
+def list_paths(encode):
+    packets = [(Packet(i, j, Message(i, 1, frozenset({j})), encode(cells)), n) for n, i, j, cells in draw_matrices()]
+    headers = infer_headers(packets)
+    return [part.path for part in list_parts(headers)], {getattr(shape, "opaque", None) for shape in headers.walk()}
+
+
+def test_a_frozendict_is_taken_apart_as_a_dict_is():
+    assert list_paths(frozendict) == list_paths(dict)
+    assert remove_part(frozendict, "control[j, j]") == remove_part(dict, "control[j, j]")
+    fields = remove_part(lambda cells: frozendict(first=cells[1, 1], other=cells[1, 2]), "control['other']")
+    assert {(type(each), each["other"]) for each in fields} == {(frozendict, 0)}
+
+
+@pytest.mark.parametrize(
+    ("encode", "opaque"),
+    [
+        (lambda cells: json.dumps([*cells.values()]), "text"),
+        (lambda cells: ("data", bytes(cells.values())), "bytes"),
+        (lambda cells: bytearray(cells.values()), "a bytearray"),
+        (lambda cells: int.from_bytes(bytes(cells.values())), "a large number"),
+        (lambda cells: ("odd" if cells[1, 1] % 2 else "even", cells), None),
+    ],
+)
+def test_a_value_that_may_have_hidden_parts_is_known_as_such(encode, opaque):
+    assert list_paths(encode)[1] - {None} == {opaque} - {None}
+
+
+@pytest.mark.slow
+def test_nothing_is_claimed_of_a_header_that_is_text():
+    result = minimal(f"{CASES}/serialised.py", sends=2)
+    assert (result.exit_code, result.summary.partition(";")[0]) == (3, "control is text, and was not taken apart")
