@@ -241,7 +241,8 @@ def _add_samples(cell: Cell, problem: Problem, on_text: Callable[[str], None]) -
         return replace(cell, verdict="incomplete", note=samples.stopped) if samples.stopped else cell
     return replace(
         cell, verdict="stuck" if samples.violated == DELIVERY.name else "violated", property=samples.violated,
-        trace_length=trace.count_steps(), loop=trace.loop is not None, note=f"with {trace.describe_size()}", beyond=True,
+        trace_length=trace.count_steps(), loop=trace.loop is not None, note=f"with {trace.describe_size()}",
+        beyond=True,
     )  # fmt: skip
 
 

@@ -32,7 +32,7 @@ def sample_ahead(options: CheckOptions, problem: Problem) -> AbstractContextMana
 def _open_sampling(
     options: CheckOptions, problem: Problem, declared: dict[str, int] | None = None
 ) -> AbstractContextManager[sampling.Sampling]:
-    processes = None if options.processes is None else []
+    processes: list[int] | None = None if options.processes is None else []
     if PAPER in options.properties and processes is None and not problem.bounds.groups:
         # The paper may promise less for another number of processes, as when a threshold is too small for it.
         model, bounds = problem.calls.model, problem.bounds

@@ -236,8 +236,8 @@ class CheckOptions(LimitOptions, ProblemOptions):
     search: SearchOrder = option(
         "auto",
         "bfs finds shortest counterexamples; auto is bfs, with directed runs in its pauses if the check is long. "
-        "random and directed try only some runs, so they never say `holds`. They take the same runs; directed is faster, "
-        "and also removes processes from a counterexample.",
+        "random and directed try only some runs, so they never say `holds`. They take the same runs; "
+        "directed is faster, and also removes processes from a counterexample.",
         get_args(SearchOrder),
         section=Section.SEARCH,
     )

@@ -64,6 +64,7 @@ def run_shrink(options: ShrinkOptions, progress: ProgressLine | None = None) -> 
 
         refuse_options(options, ["explore_limit"], "is not for replicas, whose smaller bounds are not explored")
         return shrink_replica_trace(trace, options.model, options.property, options.time_limit)
+    trace.require_all_steps()
     loaded = load_trace_model(trace, options.model)
     return shrink_trace(
         loaded, trace, select_violated_property(trace, loaded, options.property),

@@ -24,7 +24,13 @@ from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.core.claims import refuse_paper
 from precede.checker.core.limits import Limits
 from precede.checker.core.problem import Problem
-from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions, Property
+from precede.checker.core.problem_options import (
+    PROBLEM_FIELDS,
+    AnyModel,
+    ProblemOptions,
+    Property,
+    add_implied_properties,
+)
 from precede.checker.core.properties import add_integrity
 from precede.checker.core.trace.values import printable
 from precede.checker.support.arguments import explain_arguments
@@ -43,7 +49,7 @@ from precede.checker.support.options import (
     validate,
 )
 from precede.checker.support.portable import cpu_count
-from precede.checker.support.progress import ProgressLine
+from precede.checker.support.progress import ProgressLine, text_callback
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict
 from precede.models.catalog import CATALOG
@@ -157,6 +163,12 @@ class TlcOptions(RunOptions, ProblemOptions):
         if self.write_spec is not None:
             used = PROBLEM_FIELDS | {"write_spec", "generate", "jar", "time_limit", "memory_limit"}
             refuse_other_options(self, used, "is for a check, and --write-spec checks no property")
+
+    @property
+    def has_default_bound(self) -> bool:
+        """Whether the user has left it to precede which runs to check."""
+        chosen = self.processes, self.sends, self.sends_per_process, self.scenario, self.simulate, self.write_spec
+        return all(value is None for value in chosen)
 
     @property
     def takes_default_settings(self) -> bool:
@@ -373,7 +385,37 @@ def _format_constants(given: Mapping[str, Any] | Iterable[str] | str) -> tuple[s
 
 
 def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -> CrossCheck:
-    """Compare with TLC, let it take random walks, or write its input. Raises a PrecedeError for a mistake."""
+    """Compare with TLC, let it take random walks, or write its input. Raises a PrecedeError for a mistake.
+
+    Unless the user has chosen what to explore, the samples of `precede check` are taken meanwhile, and can refute.
+    """
+    from precede.checker.search.beyond import sampling
+    from precede.checker.search.beyond.outcome import add_verdict
+    from precede.checker.search.outcome import CheckOutcome
+    from precede.checker.tlc.cross_check.outcome import CrossCheck
+
+    started, problem = time.monotonic(), options.build_problem()
+    if not options.has_default_bound:
+        return _compare_with_tlc(options, problem, progress)
+    with sampling.open_sampling(problem if options.properties else add_implied_properties(problem)) as begun:
+        result = _compare_with_tlc(options, problem, progress)
+        if not result.holds or result.precede is None:
+            return result
+        limits = Limits(seconds=options.time_limit, spent=time.monotonic() - started)
+        samples = begun.take(limits, text_callback(progress))
+    if samples.has_failed:
+        agreed = "within the bound, TLC and precede agree; `--sends` compares a bound alone"
+        outcome = CheckOutcome(result.specification.problem, result.precede, verbose=False)
+        refutation = add_verdict(outcome, samples, agreed)
+        return CrossCheck(result.specification, list(refutation.lines()), refutation=refutation)
+    if samples.stopped:
+        result.walks_stopped = samples.stopped
+    elif samples.taken:
+        result.text.append(f"precede {samples.describe_coverage()}")
+    return result
+
+
+def _compare_with_tlc(options: TlcOptions, problem: Problem, progress: ProgressLine | None) -> CrossCheck:
     from precede.checker.core.tla_specs import require_expressible, require_symmetry
     from precede.checker.tlc.common.process import Simulation
     from precede.checker.tlc.cross_check import job as cross_check
@@ -391,7 +433,6 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
     is_exhaustive = options.simulate is None and options.scenario is None
     needs_states = is_supplied and is_exhaustive
     is_default = is_exhaustive and options.sends is None and (is_supplied or options.sends_per_process is None)
-    problem = options.build_problem()
     if is_default and (is_supplied or problem.bounds.sends > DEFAULT_SENDS):
         problem = options.build_problem(sends=DEFAULT_SENDS)
     # A small bound may miss what `precede check` finds. If that check gives a `refutation`, TLC gets its bound.
@@ -454,8 +495,7 @@ def _run_default_check(options: TlcOptions, problem: Problem, progress: Progress
     """Do what a plain `precede check` does; None if the user has chosen what to explore, or the problem covers it."""
     from precede.checker.search.default_check import check_briefly, find_default_bounds
 
-    chosen = options.processes, options.sends, options.sends_per_process, options.scenario, options.simulate
-    if options.write_spec is not None or any(value is not None for value in chosen):
+    if not options.has_default_bound:
         return None
     default = find_default_bounds(problem)
     if default.processes <= problem.bounds.processes and default.sends <= problem.bounds.sends:

@@ -66,6 +66,10 @@ def run_replay(file: str | Path | Trace, subject: str | Program | None) -> Repla
         from precede.checker.replicas.trace_replay import replay_replica_trace
 
         return replay_replica_trace(trace, subject)
+    if trace.is_excerpt:
+        from precede.checker.search.beyond.replay import replay_excerpt
+
+        return replay_excerpt(trace, subject)
     return replay(trace, subject)
 
 
@@ -78,6 +82,10 @@ def run_regression_test(file: str | Path | Trace, subject: str | Program | None)
         raise UsageError("--expect-fixed needs a counterexample, but this trace has no violation")
     if trace.is_of_replicas:
         return RegressionResult.from_replay(run_replay(trace, subject))
+    if trace.is_excerpt:
+        from precede.checker.search.beyond.replay import judge_repair_on_excerpt
+
+        return judge_repair_on_excerpt(trace, subject)
     return judge_repair(trace, subject)
 
 

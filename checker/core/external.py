@@ -148,6 +148,10 @@ class ExternalProgram(Model):
     def copy(self) -> ExternalProgram:
         """Return the program with processes and replies of its own. It leaves the test of determinism to this one."""
 
+    @abstractmethod
+    def set_seed(self, seed: int) -> None:
+        """Give other random numbers to the processes that start from now on. The search has the seed 0."""
+
     @property
     @abstractmethod
     def sets_timers(self) -> bool:

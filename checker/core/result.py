@@ -107,7 +107,7 @@ class RestrictionKind(Enum):
     SCOPE = auto()
     """Like a bound, it says which runs were searched: "timers that fire only when no packet is in transit"."""
     COVERAGE = auto()
-    """Something was not tried or compared: "only one seed of random numbers was tried". A violation stands anyway."""
+    """Something was not tried or compared: "the search has one seed of random numbers". A violation stands anyway."""
 
 
 class Restriction(NamedTuple):

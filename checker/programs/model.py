@@ -24,8 +24,8 @@ from precede.models import Message, Packet, Signal, Step
 from . import control
 from .child import ChildProcess
 from .nodes import Input, Jump, Node, collect_exchanges
-from .protocol import JUMP_MILLISECONDS, JUMP_NAMES, MAELSTROM
-from .reply_cache import LiveReplies, ReplyCache, node_of
+from .protocol import JUMP_MILLISECONDS, JUMP_NAMES, MAELSTROM, read_seed
+from .reply_cache import SEED_STRIDE, LiveReplies, ReplyCache, node_of
 
 DEFAULT_REPLY_TIMEOUT = 5.0
 DEFAULT_TIMERS = 1
@@ -130,6 +130,10 @@ class Program(ExternalProgram):
         program.answers.is_rechecked = False
         return program
 
+    def set_seed(self, seed: int) -> None:
+        """Give other random numbers to the processes that start from now on."""
+        self.answers.seed = seed
+
     @property
     def sets_timers(self) -> bool:
         """Whether any reply so far has set a timer."""
@@ -165,7 +169,7 @@ class Program(ExternalProgram):
         if self.merge_states:
             yield 'assuming that "state" is all that the program keeps'
         if control.RANDOM in remarks:
-            yield "only one seed of random numbers was tried"
+            yield "the search has one seed of random numbers"
 
     def repeats_own_delivery(self) -> bool:
         """Return whether a process has delivered one of its own messages twice. No engine sees that without --self."""
@@ -218,6 +222,7 @@ class Program(ExternalProgram):
         """Return this program with the options of a recording. With `expects_failure`, failing is a step of a run."""
         program = replace(self, merge_states=recording.merge_states, timers=recording.timers, atomic=recording.atomic)
         program.answers.batches = recording.batches
+        program.set_seed(read_seed(recording.exchanges[0].input) // SEED_STRIDE if recording.exchanges else 0)
         if expects_failure:
             program.answers.tolerate_failures()
         return program

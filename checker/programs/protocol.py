@@ -113,6 +113,12 @@ def add_stamp(line: bytes, time: int, seed: int | None = None, is_jump: bool = F
     return b'%s%s,"time":%d}' % (line[:-1], fields, time)
 
 
+def read_seed(line: str) -> int:
+    """Return the seed of an input; 0 if it has none."""
+    found = re.search(r',"seed":(\d{1,18}),"time":\d+}$', line)
+    return int(found[1]) if found else 0
+
+
 def remove_stamp(line: bytes) -> tuple[bytes, bool]:
     """Return an input without its seed and time, and whether the clock jumps before it."""
     match = _STAMP.search(line, max(0, len(line) - 60))

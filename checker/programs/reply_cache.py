@@ -45,6 +45,8 @@ MAELSTROM_REQUESTS_PER_CHILD = 16
 """A Maelstrom node is started anew for each request, so that a few of them already keep a core busy."""
 RESTART_MILLISECONDS = 60_000
 """The virtual time from the last input of a process until its new life starts."""
+SEED_STRIDE = 100_000
+"""The seeds of the processes of a run, and of their later lives, differ by less."""
 MAX_IDLE_INPUTS = 150
 """After this many inputs in a row, plus n^2, without a send or a delivery, a process is assumed to loop for ever."""
 
@@ -60,6 +62,7 @@ class ReplyCache:
         # How the program is treated. `retry` may change the first two.
         self.batches = BATCH_RULES[0]  # which further messages a packet's body is assumed to hold
         self.has_stamps = True
+        self.seed = 0  # of the runs that start from now on
         self.is_atomic = False  # whether the deliveries of a reply are a set
         self.is_rechecked = True  # whether a verdict "holds" waits for `recheck_determinism`, which takes a second
         self._node_class = MergingNode if merge_states else Node
@@ -75,7 +78,7 @@ class ReplyCache:
         """The cached steps, by (id(node), input). By id, because merged nodes with different inputs are equal."""
         self.exact: set[Node] = set()
         """The states that have refuted a guess (`guessing`), and that later guesses must keep apart."""
-        self._roots: dict[tuple[int, int], Node] = {}  # the state after `init`, by (process, number of processes)
+        self._roots: dict[tuple[int, int, int], Node] = {}  # the state after `init`, by process, processes and seed
         self._replies: dict[bytes, Reply] = {}  # parsed, by their line
         self._lines: dict[Input, bytes] = {None: TIMER_LINE}  # the line of each input, without a stamp
         self._twins: dict[Node, Node] = {}
@@ -131,20 +134,21 @@ class ReplyCache:
 
     def root(self, me: int, processes: int) -> Node:
         """Return the state of process `me` after `init`."""
-        while (me, processes) not in self._roots:
+        while (me, processes, self.seed) not in self._roots:
             line = init_line(me, processes)
-            line = add_stamp(line, time_of_input(me, before=None, event=None), seed=me) if self.has_stamps else line
+            if self.has_stamps:
+                line = add_stamp(line, time_of_input(me, before=None, event=None), self.seed * SEED_STRIDE + me)
             try:
                 self._send_requests([Request(me, None, None, line)], partial(self._handle_init_reply, processes))
             except ProgramError as error:
                 if self._roots or not self._drop_refused_stamps(error):
                     raise
-        return self._roots[me, processes]
+        return self._roots[me, processes, self.seed]
 
     def start_new_life(self, crashed: Node, life: int) -> Node:
         """Return the state after another `init`, with a later time than `crashed` and a seed for this `life`."""
         me, processes, later = crashed.me, crashed.processes, crashed.time + RESTART_MILLISECONDS
-        line = add_stamp(init_line(me, processes), later, seed=me + life * processes)
+        line = add_stamp(init_line(me, processes), later, self.seed * SEED_STRIDE + me + life * processes)
         replies: list[bytes] = []
         self._send_requests([Request(me, None, None, line)], lambda _, reply: replies.append(reply))
         node = self._node_class(me, processes, None, None, line, self._parse_and_cache(replies[0]))
@@ -160,7 +164,8 @@ class ReplyCache:
         if reply.packets or reply.delivered:
             advice = 'answer init with {"timer": true}, and send the first packets when the timer fires'
             raise ProtocolViolation("sent or delivered something at its start", advice)
-        self._roots[request.me, processes] = self._node_class(request.me, processes, None, None, request.line, reply)
+        root = self._node_class(request.me, processes, None, None, request.line, reply)
+        self._roots[request.me, processes, self.seed] = root
 
     def step(self, node: Node, event: Input | Jump) -> Step:
         """Return the step that the program takes on the input `event` in the state `node`."""

@@ -1,4 +1,4 @@
-"""Finds the functions and the integer constants of a model, by reading its bytecode and the objects that it refers to."""
+"""Finds the functions and the integer constants of a model, in its bytecode and the objects that it refers to."""
 
 from __future__ import annotations
 

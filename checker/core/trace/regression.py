@@ -13,8 +13,9 @@ from random import Random
 
 from precede.models.references import split_file_reference
 from ..claims import find_claim
-from ..external import NO_FAILURE
+from ..external import NO_FAILURE, ExternalProgram
 from ..loading.model_frames import limit_model_calls
+from ..model_calls import ModelCalls
 from ..properties import LIVENESS, UserProperty, add_integrity, select_properties
 from ..property_records import DELIVERY, RECORDS
 from ..result import Event, SendEvent
@@ -38,7 +39,7 @@ class NotRepaired(AssertionError):
         self.property = property
 
 
-def name_tested_property(trace: Trace, model: str | None) -> str | None:
+def name_tested_property(trace: Trace, model: str | ExternalProgram | None) -> str | None:
     """Return the violated property of a counterexample as `assert_holds` takes it; None if only the user can name it.
 
     The trace's word on a user's property counts only for the file that the user has named as `model`.
@@ -49,7 +50,7 @@ def name_tested_property(trace: Trace, model: str | None) -> str | None:
         return NO_FAILURE
     if name in RECORDS or find_claim(name):
         return name
-    violated, named, recorded = map(split_file_reference, (name, model or "", trace.model))
+    violated, named, recorded = map(split_file_reference, (name, model if isinstance(model, str) else "", trace.model))
     if violated and named and Path(violated[0]) in (Path(named[0]), recorded and Path(recorded[0])):
         return f"{named[0]}:{violated[1]}"
     return None
@@ -86,7 +87,7 @@ def assert_holds(
     None, the model must only not raise ModelError.
     `loop` is the number of events before the part that repeats for ever, if there is one.
     """
-    monitor = Monitor(_select_tested(run, property))
+    monitor = Monitor(select_tested(run.calls, property))
     _require_none(monitor.wrong_at_start(run), "at the start")
     with limit_model_calls():
         repetition, postponed = LoopMonitor(property or DELIVERY.name), []
@@ -111,13 +112,14 @@ def assert_holds(
         raise NotRepaired(f"{property} was never evaluated in this run")
 
 
-def _select_tested(run: Run, property: str | None) -> tuple[str | UserProperty, ...]:
+def select_tested(calls: ModelCalls, property: str | None) -> tuple[str | UserProperty, ...]:
+    """Return the properties that a repair of `property` must have."""
     if property is None:
         return ()
-    model = run.calls.model
-    is_raised = property == NO_FAILURE and not run.calls.program  # a model's failure is an exception
-    tested = () if is_raised else select_properties([property], model, run.calls.loaded.name)
-    defaults = add_integrity(select_properties((), model, faulty=any(run.bounds.faults)), model)
+    model = calls.model
+    is_raised = property == NO_FAILURE and not calls.program  # a model's failure is an exception
+    tested = () if is_raised else select_properties([property], model, calls.loaded.name)
+    defaults = add_integrity(select_properties((), model, faulty=any(calls.bounds.faults)), model)
     return (*tested, *(name for name in DELIVERY_PROPERTIES if name in defaults))
 
 

@@ -111,6 +111,13 @@ class RegressionResult(ReplayResult):
             return cls.extend(result, Verdict.VIOLATED, ", but the run that violated it is unchanged")
         return cls.extend(result, Verdict.INCOMPLETE, "; run `precede check` again")
 
+    @classmethod
+    def from_failure(cls, result: ReplayResult, failure: NotRepaired, tested: str) -> RegressionResult:
+        """Decide the test of a property by what has gone wrong when the run went on."""
+        outcome = Verdict.VIOLATED if failure.property else Verdict.INCOMPLETE
+        clause = f"; but if the run goes to its end, {printable(str(failure))}"
+        return cls.extend(result, outcome, clause, None if failure.property == tested else failure.property)
+
     @property
     def verdict(self) -> str:
         """`holds` if this one run no longer violates a property; otherwise `violated` or `incomplete`."""
@@ -168,7 +175,7 @@ def judge_repair(trace: Trace, model: str | ExternalProgram | None) -> Regressio
     assert trace.violation is not None
     loaded = load_trace_model(trace, model)
     result = replay(trace, loaded)
-    tested = name_tested_property(trace, model if isinstance(model, str) else None)
+    tested = name_tested_property(trace, model)
     lacks_step = trace.failing_step is not None and trace.failing_step.event is None
     if tested is None or lacks_step or result.violation == "there":
         return RegressionResult.from_replay(result)
@@ -180,10 +187,7 @@ def judge_repair(trace: Trace, model: str | ExternalProgram | None) -> Regressio
         try:
             assert_holds(run, list_tested_events(trace), tested, trace.loop, log=lambda line: None)
         except NotRepaired as failure:
-            outcome = Verdict.VIOLATED if failure.property else Verdict.INCOMPLETE
-            clause = f"; but if the run goes to its end, {printable(str(failure))}"
-            broken = None if failure.property == tested else failure.property
-            return RegressionResult.extend(result, outcome, clause, broken)
+            return RegressionResult.from_failure(result, failure, tested)
     clause = "" if result.violation == "gone" else f"; the run goes to its end, and does not violate {name}"
     return RegressionResult.extend(replace(result, violation="gone"), Verdict.HOLDS, clause)
 
@@ -332,12 +336,7 @@ def _build_result(trace: Trace, found: _Findings, violation: str, is_changed: bo
         if is_changed:
             text += f"; the {'program' if trace.program else 'model'} was changed since the run was recorded"
     if trace.violation is not None:
-        property = printable(trace.violation.property)
-        text += {
-            "there": f"; {property} is still violated",
-            "gone": f"; {property} is not violated in this run",
-            "not judged": f"; {property} {_NOT_JUDGED}",
-        }[violation]
+        text += describe_status(trace.violation.property, violation)
     if found.error:
         text += f" in step {len(trace.steps) + 1}: {printable(found.error)}"
     return ReplayResult(
@@ -348,6 +347,12 @@ def _build_result(trace: Trace, found: _Findings, violation: str, is_changed: bo
         violation=violation,
         explanation=text,
     )
+
+
+def describe_status(property: str, violation: str) -> str:
+    """Return the clause for a value of `ReplayResult.violation`."""
+    phrases = {"there": "is still violated", "gone": "is not violated in this run", "not judged": _NOT_JUDGED}
+    return f"; {printable(property)} {phrases[violation]}"
 
 
 def _decode_setting(value: Value) -> Any:

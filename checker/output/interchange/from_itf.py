@@ -32,7 +32,7 @@ from precede.checker.support.formats import TRACE
 from precede.checker.tlc.common.values import Function, Value, function
 from precede.checker.tlc.common.values import record as tla_record
 from precede.checker.tlc.cross_check.state_mappings import TlaState
-from .itf import PARAMETERS, encode_process_states
+from .itf import EXCERPT_PARAMETERS, PARAMETERS, encode_process_states
 from .itf_names import ORIGINAL_NAMES, Naming, choose_names
 from .itf_types import infer_type
 from .states import global_states
@@ -89,6 +89,7 @@ def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Tra
     """
     try:
         metadata = _parse_metadata(itf)
+        metadata.require_all_steps()
         schedule = tuple(
             _parse_event(state, f"states[{i}].event", metadata.bounds.processes)
             for i, state in enumerate(itf["states"][1:], 1)
@@ -120,7 +121,7 @@ def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Tra
 def _parse_metadata(itf: dict[str, Any]) -> Trace:
     """Return the run's parameters from `#meta`, as a trace without steps."""
     parameters = read_meta_object(itf, "precede")
-    fields = {field: parameters[field] for field in PARAMETERS if field in parameters}
+    fields = {field: parameters[field] for field in (*PARAMETERS, *EXCERPT_PARAMETERS) if field in parameters}
     violation, bounds = fields.get("violation"), fields.get("bounds")
     processes = bounds.get("processes") if isinstance(bounds, dict) else None
     if not isinstance(processes, int) or not 2 <= processes <= 62:

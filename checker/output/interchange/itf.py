@@ -28,6 +28,7 @@ CUMULATIVE = ("transit", "delivered")
 MAX_STEPS_CUMULATIVE = 300
 PARAMETERS = ("tool", "source", "model", "title", "readings", "settings", "bounds", "scenario", "violation")
 """The fields of a trace file that are copied unchanged into `#meta.precede`."""
+EXCERPT_PARAMETERS = ("plan", "whole_steps")
 EXAMPLES = {variable: [{"#set": [{"#tup": ["1.1", 1]}]}] for variable in ("delivers", "held", "delivered")}
 EXAMPLES["waiting"] = [{"#set": [{"#tup": ["1.1", 1, 1]}]}]
 """Values that give these variables their types in runs where they stay empty."""
@@ -44,12 +45,13 @@ def to_itf(trace: Trace) -> str:
         for row, typed_value in zip(states, values, strict=False):
             row[variable] = typed_value
     is_renamed = trace.violation and trace.property_label != trace.violation.property  # `from_itf` needs that name
+    copied = (*PARAMETERS, *(EXCERPT_PARAMETERS if trace.is_excerpt else ()))
     meta: dict[str, Any] = dict(
         format="ITF",
         source=trace.source,
         description=f"{trace.title} ({trace.model})" + (f": {trace.property_label} is violated" if is_renamed else ""),
         varTypes=types,
-        precede=json.dumps({field: document[field] for field in PARAMETERS}),
+        precede=json.dumps({field: document[field] for field in copied}),
     )
     return format_itf(meta, states, trace.loop)
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import textwrap
+
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.result import Event, FaultEvent, ReceiveEvent, SendEvent
@@ -24,21 +26,17 @@ from precede.scripting import (
 )
 {more}
 bounds = {bounds}
-schedule = [
-{schedule}
-]
+{data}
 
 
 def test_run():
     model = load_model({model}, {readings!r}, {settings!r})
-    run = Run(ModelCalls(model, bounds), bounds{scenario})
-    assert_holds(run, schedule, {property}{loop}, log=print)
+{test}
 
 
 if __name__ == "__main__":
     test_run()
 '''
-_IMPORTS = ("Bounds", "ModelCalls", "Run", "assert_holds", "load_model")
 
 
 def to_python(trace: Trace, model: str | None = None, property: str | None = None) -> str:
@@ -62,15 +60,13 @@ def to_python(trace: Trace, model: str | None = None, property: str | None = Non
     tested = _choose_property(trace, model, property)
     if trace.failing_step and trace.failing_step.event is None:
         raise UsageError("this old trace lacks the step in which the model fails; write it again with `precede check`")
-    schedule = list_tested_events(trace)
-    imports = {*_IMPORTS, *(type(event).__name__ for event in schedule)}
-    if trace.scenario:
-        imports.add("parse_scenario")
+    data, test, imports = (_write_plan_test if trace.is_excerpt else _write_schedule_test)(trace, tested)
+    imports |= {type(trace.bounds).__name__, "load_model"}
     if any(map(_is_file, (model, tested))):
         imports.add("locate")
     return _TEMPLATE.format(
         title=_docstring_safe(trace.title or trace.model),
-        steps=f"{len(trace.steps)} steps, found by {_docstring_safe(trace.source)}",
+        steps=f"{trace.count_steps()} steps, found by {_docstring_safe(trace.source)}",
         violation=about_violation,
         imports="\n".join(f"    {name}," for name in sorted(imports)),
         more=_scenario_source(trace),
@@ -78,11 +74,29 @@ def to_python(trace: Trace, model: str | None = None, property: str | None = Non
         model=_reference_source(model or trace.model),
         readings=reading_arguments(trace),
         settings=setting_arguments(trace),
-        scenario=", scenario" if trace.scenario else "",
-        schedule="\n".join(f"    {_event_source(event)}," for event in schedule),
-        property=_reference_source(tested),
-        loop="" if trace.loop is None else f", loop={trace.loop}",
+        data=data,
+        test=textwrap.indent(test, "    "),
     )
+
+
+def _write_schedule_test(trace: Trace, tested: str | None) -> tuple[str, str, set[str]]:
+    """Return the statement that defines the run, those that test it, and the names that they use."""
+    schedule = list_tested_events(trace)
+    events = "".join(f"    {_event_source(event)},\n" for event in schedule)
+    scenario, loop = ", scenario" if trace.scenario else "", "" if trace.loop is None else f", loop={trace.loop}"
+    test = f"run = Run(ModelCalls(model, bounds), bounds{scenario})\n"
+    test += f"assert_holds(run, schedule, {_reference_source(tested)}{loop}, log=print)"
+    names = {"ModelCalls", "Run", "assert_holds", *(type(event).__name__ for event in schedule)}
+    return f"schedule = [\n{events}]", test, names | ({"parse_scenario"} if trace.scenario else set())
+
+
+def _write_plan_test(trace: Trace, tested: str | None) -> tuple[str, str, set[str]]:
+    """Like `_write_schedule_test`, for an excerpt."""
+    assert trace.plan is not None
+    phases = "".join(f"    {phase!r},\n" for phase in trace.plan.phases)
+    test = f"assert_plan_holds(model, bounds, Plan(bounds.processes, phases), {_reference_source(tested)})"
+    names = {"Plan", "assert_plan_holds", *(name for name in ("Phase", "Send", "Hold", "Fault") if name in phases)}
+    return f"phases = (\n{phases})", test, names
 
 
 def _choose_property(trace: Trace, model: str | None, property: str | None) -> str | None:
@@ -124,7 +138,8 @@ def _scenario_source(trace: Trace) -> str:
 def _bounds_source(bounds: Bounds) -> str:
     defaults, always = vars(Bounds()), ("processes", "sends")
     fields = {name: value for name, value in vars(bounds).items() if value != defaults[name] or name in always}
-    return f"Bounds({', '.join(f'{name}={_value_source(value)}' for name, value in fields.items())})"
+    arguments = ", ".join(f"{name}={_value_source(value)}" for name, value in fields.items())
+    return f"{type(bounds).__name__}({arguments})"
 
 
 def _event_source(event: Event) -> str:

@@ -43,6 +43,7 @@ def to_tla(trace: Trace, module: str) -> tuple[str, str | None]:
 
 def _trace_spec_module(trace: Trace, module: str) -> tuple[str, str]:
     """Return the module and configuration. Raises PrecedeError if no specification fits the trace."""
+    trace.require_all_steps()
     require_specification(trace.model, (), trace.scenario)
     loaded = load_trace_model(trace)
     require_expressible(trace.model, loaded.readings, trace.bounds, loaded.settings)

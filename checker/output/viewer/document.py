@@ -39,6 +39,7 @@ from precede.checker.core.semantics.event_text import format_message_or_signal
 from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES
 from precede.checker.core.trace.data import BEYOND_SOURCE, Example, Trace
 from precede.checker.core.trace.lifetimes import find_drops
+from precede.checker.core.trace.plan import describe_plan
 from precede.checker.core.trace.signals import usual_kind
 from precede.checker.core.trace.text import display_title, heading_lines
 from precede.checker.render.marks import describe_violation_mark
@@ -162,6 +163,7 @@ def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> 
         "isOfProgram": trace.program is not None and not trace.is_of_replicas,
         **({"compared": trace.compared} if trace.is_of_replicas else {}),
         **({"isBeyondBound": True} if trace.source == BEYOND_SOURCE else {}),
+        **({"plan": list(describe_plan(trace.plan))} if trace.plan else {}),
         **({"example": _encode_example(trace, trace.example)} if trace.example else {}),
         "notation": find_notation(trace),
         "isBuiltIn": trace.is_of_built_in,

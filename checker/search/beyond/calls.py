@@ -132,7 +132,7 @@ class PlainCalls(ModelCalls):
         return result
 
     def _detach_result(self, method: str, result: Any) -> Any:
-        """Return a result whose packets share nothing with a state. One step keeps its state; alternatives get copies."""
+        """Return a result whose packets share nothing with a state. Only alternatives get copies of the state."""
         if self.is_immutable:
             is_choice = type(result) is not Step and method in STEP_METHODS
             return tuple(islice(result, MAX_ALTERNATIVES + 1)) if is_choice else result

@@ -6,7 +6,7 @@ step. A longer one is confirmed as a fast run with copies, and recorded as an ex
 
 from collections.abc import Callable, Container
 from contextlib import suppress
-from dataclasses import fields, replace
+from dataclasses import asdict, replace
 
 from precede.checker.core.bounds import MAX_PROCESSES, MAX_SENDS, Bounds
 from precede.checker.core.causal_past import id_of
@@ -102,7 +102,7 @@ class Confirmation:
         assert isinstance(run, ReferenceRun)
         plan = outcome.player.plan if run.steps > MAX_SHORT_STEPS else None
         sends = min(run.sends + 1, run.bounds.sends)  # there may be a refused or a failing one
-        bounds = Bounds(**{field.name: getattr(run.bounds, field.name) for field in fields(Bounds)} | {"sends": sends})
+        bounds = Bounds(**asdict(replace(run.bounds, sends=sends)))
         if isinstance(failure, Violated):
             return replace(self._record_violation(run, bounds, failure, is_short=plan is None), plan=plan)
         properties = self._subject.properties
@@ -144,17 +144,18 @@ class Confirmation:
         first, plan, failure = outcome.player.run, outcome.player.plan, outcome.failure
         assert isinstance(first, FastRun)
         finding, loop = (failure.finding, failure.loop) if isinstance(failure, Violated) else (None, None)
-        blamed = {finding.message, finding.before} if finding else set()
+        blamed = set(filter(None, (finding.message, finding.before) if finding else ()))
         if first.attempt and first.attempt.kind == "receive" and first.attempt.message:
             blamed.add(id_of(first.attempt.message))
-        kept = select_steps(outcome.moves, blamed - {None}, finding.process if finding else None)
+        kept = select_steps(outcome.moves, blamed, finding.process if finding else None)
         kept.update(() if loop is None else [loop])
         calls = first.calls
         affordable = int(COPYING_WORK / (1 + 2 * calls.copy_work))
         last = range(calls.count - LAST_COPIED_CALLS, calls.count + 1)
         copied = {*calls.refusals, *range(min(affordable, calls.count)), *last}
         player = self._begin_run(plan.processes, True, copied)
-        assert isinstance(run := player.run, FastRun)
+        run = player.run
+        assert isinstance(run, FastRun)
         recorder = ExcerptRecorder(run, outcome.moves, kept)
         with self._subject.calling():
             failure = play_plan(player, plan).failure
@@ -199,6 +200,8 @@ def _describe_error(error: ModelError | PropertyError, attempt: Move | None, ste
         return Violation(NO_FAILURE_PROPERTY.name, f"{culprit} fails at the end of this run")
     event, message = build_event(attempt), attempt.message
     label = describe_attempt(event, message.number if message else 0)
-    place = (message and id_of(message), attempt.process) if attempt.kind not in ("send", "joint") else (None, None)
-    step = FailingStep(label, *place, event)
+    if attempt.kind in ("send", "joint"):
+        step = FailingStep(label, event=event)
+    else:
+        step = FailingStep(label, message and id_of(message), attempt.process, event)
     return Violation(NO_FAILURE_PROPERTY.name, f"the model fails in step {steps + 1}: {label}", failing_step=step)

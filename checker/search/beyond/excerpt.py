@@ -35,8 +35,8 @@ def select_steps(moves: Sequence[Move], blamed: Collection[MessageId], process: 
             shown.update([id_of(message)] if message else ())
         elif kind == "receive" and message and id_of(message) in blamed and at == process:
             receipts.append(index)
-    sends = (index for index, move in enumerate(moves) if move.kind == "send" and move.message)
-    return {*kept, *receipts[-MAX_RECEIPTS:], *(index for index in sends if id_of(moves[index][2]) in shown)}
+    sends = {id_of(move.message): index for index, move in enumerate(moves) if move.kind == "send" and move.message}
+    return {*kept, *receipts[-MAX_RECEIPTS:], *(sends[message] for message in shown & sends.keys())}
 
 
 def abridge_value(value: Value) -> Value:

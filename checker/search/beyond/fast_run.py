@@ -4,7 +4,7 @@ It has no explicit causal pasts. `can_run_fast` and `can_judge_fast` say what it
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from copy import copy
 from operator import attrgetter
 from typing import Any, NamedTuple, Self
@@ -52,7 +52,7 @@ def can_judge_fast(item: str | UserProperty, model: Model) -> bool:
 
 
 class Move(NamedTuple):
-    """A step of a `kind` as in a trace. It sends a `message`, or takes the packet numbered `taken`, which carries it."""
+    """A step of a `kind` as in a trace. It sends a `message`, or takes the packet numbered `taken` with it."""
 
     kind: str
     process: int
@@ -272,7 +272,7 @@ class FastRun(PlanRun):
         elif not is_taken and self.ledger.is_deliverable(process, message):
             raise Violated(NO_NEEDLESS_DELAY.name, find_needless_delay([(process, message)]))
 
-    def _judge_held(self, process: int, delivered: Sequence[Message]) -> None:
+    def _judge_held(self, process: int, delivered: Collection[Message]) -> None:
         """Require that each message which the process holds must wait, or is delivered by a forced internal step."""
         self._arrived.difference_update((id_of(message), process) for message in delivered)
         firsts = ((sender, next(iter(queue))) for sender, queue in self.ledger.owed[process].items())

@@ -59,7 +59,7 @@ class Ledger:
         self.owed_count += len(dests)
         return backlog
 
-    def add_deliveries(self, process: int, messages: Sequence[Message]) -> None:
+    def add_deliveries(self, process: int, messages: Collection[Message]) -> None:
         """Record and judge the deliveries of one step. Raises ModelError for a message that was never sent."""
         owed, settled = self.owed[process], []
         is_atomic = type(messages) is AtomicDelivery  # its members need no order among themselves

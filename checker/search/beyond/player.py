@@ -21,7 +21,7 @@ from .plan_run import PlanRun
 
 NO_PACKETS = range(0)
 RETRIED_PACKETS = 2
-"""After a step, so many of the oldest refused packets of each link are offered again. To offer all would be quadratic."""
+"""After a step, so many of the oldest refused packets of a link are offered again. All would take quadratic time."""
 IDLE_ROUNDS, CYCLE_ROUNDS = 2, 60
 """A token or a heartbeat never rests. These are the rounds without a delivery before the next send, and before the
 search for a cycle is given up. Both grow with the processes if something is awaited."""

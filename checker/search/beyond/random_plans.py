@@ -5,6 +5,7 @@ A *trial* plays one opening, and then several endings on forks of that run. For 
 """
 
 from collections.abc import Container, Sequence
+from itertools import pairwise
 from random import Random
 
 from precede.checker.core.semantics.system import FAULT_KINDS
@@ -24,6 +25,8 @@ PUMPS = (
 PLAIN_TRIALS = 3
 """The first trials have no random detail, since a large mark may leave no work for others."""
 MAX_SECOND_MARK = 1100
+PROGRAM_SEEDS = 20_000
+"""With more, the seed of a process would not fit into 31 bits."""
 MAX_CHAIN = 8
 MAX_CLOSING_SENDS = 4
 
@@ -40,6 +43,8 @@ class Trial:
         self._cast.sort(key=random.choice((1, self._count, 0)).__ne__)  # the first and the last are often special
         self._width = random.choice((1, 1, 2, self._count))
         self._own_steps, self._has_optional = list_own_steps(calls), "optional" in calls.hooks
+        # The search has tried the seed 0, and its replies are known.
+        self.program_seed = random.randrange(PROGRAM_SEEDS) if calls.program and number else 0
         self._faults = [kind for kind, most in zip(FAULT_KINDS, subject.bounds.faults, strict=True) if most]
 
     def draw_opening(self) -> list[Phase]:
@@ -121,7 +126,7 @@ class Trial:
         path = [sender, *others[: random.randint(1, 5)], target]
         width = random.choice((1, self._width))
         sends = [self._draw_send(sender, width, target)]
-        for source, to in zip(path, path[1:], strict=False):
+        for source, to in pairwise(path):
             sends += [self._draw_send(source, width, to, (target,))] * random.choice((1, 1, 1, 2))
         if len(sends[0].dests) > 1 and path[1] in sends[0].dests and random.random() < 0.5:
             del sends[1]

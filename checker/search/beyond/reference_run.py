@@ -24,7 +24,7 @@ AT_REST = (DELIVERY.name, AGREEMENT.name, SEND_PROGRESS.name)
 
 
 class ReferenceRun(PlanRun):
-    """See `PlanRun`. `schedule` has the events so far, and `attempt` is the step for which the model was called last."""
+    """See `PlanRun`. `schedule` has the events so far, and `attempt` is the step of the last call of the model."""
 
     def __init__(self, calls: PlainCalls, properties: Properties) -> None:
         super().__init__(calls, properties)

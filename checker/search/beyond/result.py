@@ -119,7 +119,7 @@ class Samples:
         ]  # fmt: skip
         unreached = [number for number in self.list_unreached() if number <= MAX_EXACT_INT]
         omissions = {"declared": self.subject.declared, "unreached": unreached, "unsampled": self.list_unsampled()}
-        return {"samples": samples, **omissions}
+        return {"samples": samples, "refused_processes": self.refused_processes, **omissions}
 
     def describe_coverage(self) -> str:
         """Say in one line how far samples without a failure have reached, and what they have left out."""

@@ -37,6 +37,8 @@ class Sample:
     backlog: int = 0
     crashes: int = 0
     failing: Plan | None = None
+    program_seed: int = 0
+    """That of the last run."""
     is_slow: bool = False
     """Whether that plan has only met a call that takes long, and that may never return."""
     stopped: str | None = None
@@ -79,6 +81,8 @@ class _Sampler:
         """Play an opening, and then endings on forks of it."""
         meter, size, opening = self.meter, self._size, trial.draw_opening()
         first_work, last_work = meter.used, meter.used + self._count_work_left()
+        self.sample.program_seed = trial.program_seed
+        self._subject.seed_program(trial.program_seed)
         base = self._subject.begin_run(size.processes, size.is_fast, meter)
         if not self._play(base, opening, last_work, is_opening=True):
             return

@@ -59,16 +59,16 @@ class Sampling:
         declared: Mapping[str, int] | None = None,
     ) -> None:
         self._subject, self._seed = Subject(problem, processes, declared), seed
-        self._choose_sizes = lambda subject: choose_sizes(subject, effort, runs)
+        self._effort, self._runs = effort, runs
         self.samples = Samples(self._subject)
         self._worker: ForkedWorker | None = None
         self._results: dict[int, Sample] = {}
-        """By the index of their size. The first `_decided` have been read, and the first `_answered` were the worker's."""
+        """By the index of their size. The first `_decided` have been read; the worker has taken `_answered`."""
         self._decided = self._answered = 0
 
     @cached_property
     def _sizes(self) -> list[Size]:
-        return self._choose_sizes(self._subject)
+        return choose_sizes(self._subject, self._effort, self._runs)
 
     def start_worker(self) -> None:
         """Begin the samples on a second processor, if there is one. Z3's thread for signals rules that out."""
@@ -103,6 +103,8 @@ class Sampling:
                     samples.error = error
         if not samples.is_final and (self._decided < count or (watch.reason and watch.reason.is_aborted)):
             samples.stopped = watch.reason
+        if not samples.has_failed:
+            self._subject.seed_program(0)
         if samples.is_final or self._decided == len(self._sizes):
             self.close()
         return samples
@@ -179,6 +181,7 @@ class Sampling:
         from .counterexample import Confirmation  # most checks have no counterexample
 
         confirmation = Confirmation(self._subject, self._on_text, self._watch.is_interrupted)
+        self._subject.seed_program(sample.program_seed)
         self._watch.finished = True  # a limit ends the shrinking, but must not cost the verdict
         try:
             return confirmation.confirm(sample.failing, sample.size.is_fast)

@@ -8,6 +8,7 @@ from dataclasses import dataclass, fields
 from functools import cached_property
 from inspect import isfunction
 from types import CodeType, ModuleType
+from typing import Any
 
 from precede.checker.core import causal_past
 from precede.checker.core.bounds import MAX_MULTICAST_PROCESSES, Bounds, LongBounds
@@ -168,6 +169,11 @@ class Subject:
             dests = frozenset(wanted[:1])
         return Send(sender, dests)
 
+    def seed_program(self, seed: int) -> None:
+        """If the model is a program, give the runs from now on these random numbers."""
+        if program := self.problem.calls.program:
+            program.set_seed(seed)
+
     def begin_run(self, processes: int, is_fast: bool, meter: WorkMeter, copied: Container[int] = ()) -> Player:
         """Return the player of a run that has yet to `start`. A fast one copies states only in the calls `copied`."""
         calls = self._calls.begin_run(processes, meter, copied if is_fast and not self.is_copying else EVERY_CALL)
@@ -211,7 +217,7 @@ def play_plan(player: Player, plan: Plan) -> Outcome:
     return Outcome(player, failure, is_cut_off, meter.used - before)
 
 
-def widen_bounds(bounds: Bounds, **changes: int) -> LongBounds:
+def widen_bounds(bounds: Bounds, **changes: Any) -> LongBounds:
     """Return the same bounds for a run that follows a plan, with some `changes`."""
     return LongBounds(**{field.name: getattr(bounds, field.name) for field in fields(Bounds)} | changes)
 

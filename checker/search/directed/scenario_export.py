@@ -47,8 +47,9 @@ Receipts = dict[MessageId, set[MessageId]]
 def format_scenario(trace: Trace, file: str = "FILE") -> str:
     """Return the scenario's text. Its header has the command that explores it, with `file` as the file name.
 
-    Raises UsageError for a run without any send.
+    Raises UsageError for a run without any send, and for an excerpt.
     """
+    trace.require_all_steps()
     prefix = replace(trace, steps=trace.steps[: trace.violated_after])
     sends = [step.id for step in prefix.steps if step.is_send and step.id is not None]
     names = {id: f"m{number}" for number, id in enumerate(sends, 1)}

@@ -55,7 +55,8 @@ class CrossCheck(JobResult):
     - *compared*: both have searched, unless Ctrl-C or a limit came first (`tlc` and `precede`);
     - *simulated*: TLC took random walks (`tlc`);
     - *written*: the specification was only written to files (`written`);
-    - *refuted*: precede finds a violation, and TLC has no module, or is not asked for that property (`refutation`).
+    - *refuted*: precede finds a violation, and TLC has no module, is not asked for that property, or has a
+      smaller bound than a sampled run (`refutation`).
     """
 
     specification: Specification
@@ -77,7 +78,7 @@ class CrossCheck(JobResult):
     replayed_walks: ReplayedWalks | None = None
     """The random walks that followed the comparison, if the Python model has taken them all."""
     walks_stopped: str | None = None
-    """The interrupt or the limit that has ended them."""
+    """The interrupt or the limit that has ended them, or the samples beyond the bound."""
 
     @cached_property
     def replay(self) -> Replay:

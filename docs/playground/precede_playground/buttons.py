@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal
 
+from precede.checker.core.property_records import INTEGRITY, SEND_PROGRESS
 from precede.checker.output.course.exercises import Exercise
 from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED
 from precede.checker.support.progress import join_with_and
@@ -17,8 +18,6 @@ from .terminal import Output, Terminal, replace_attribute
 SMALLEST_SENDS = 2
 """With fewer sends, no two messages can be out of order."""
 DEEPENING_SECONDS = 10
-EXERCISE_SENDS = 12
-"""An answer with which no sampled run has so many sends is made for a few."""
 CHOOSES_SEARCH = re.compile(
     r"(^|\s)(--(sends|scenario|sizes|silence)([\s=]|$)|--search[\s=]+(random|directed)|--engine[\s=]+z3)"
 )
@@ -74,20 +73,20 @@ def _check_in_time(terminal: Terminal, typed: list[str]) -> Output:
 
 def _check_exercise(terminal: Terminal, exercise: Exercise, model: str) -> Answer:
     """Run the exercise's checks until one fails or warns, and then the samples beyond their bounds."""
-    from precede.checker.search.beyond import PROCESSES
-
     answer = _check_bounds(terminal, exercise, model)
-    if answer.kind != "good":
-        return answer
-    output = terminal.run(["check", model, *exercise.proof, "--sends", str(SMALLEST_SENDS), "--open"])
+    return answer if answer.kind != "good" else _find_size_limit(terminal, exercise, model) or answer
+
+
+def _find_size_limit(terminal: Terminal, exercise: Exercise, model: str) -> Answer | None:
+    """Return the answer for a model that fails in larger runs, or excludes them. Only an exercise forbids that."""
+    options = [*exercise.proof, "--property", INTEGRITY.name, "--property", SEND_PROGRESS.name]
+    output = terminal.run(["check", model, *options, "--sends", str(SMALLEST_SENDS), "--open"])
     if output.code != HOLDS:
         return _describe_output(output)
-    # Unlike other models, an answer may not be made for one size.
-    samples = output.result["beyond"]["samples"]
-    processes, sends = (max(sample[name] for sample in samples) for name in ("processes", "sends"))
-    if processes < max(PROCESSES) or sends < EXERCISE_SENDS:
+    beyond = output.result["beyond"]
+    if beyond["declared"] or beyond["refused_processes"]:
         return Answer("open", "Not solved", [output], "An answer must work for any number of processes and messages.")
-    return answer
+    return None
 
 
 def _check_bounds(terminal: Terminal, exercise: Exercise, model: str) -> Answer:
@@ -113,10 +112,11 @@ def _prove_exercise(terminal: Terminal, exercise: Exercise, model: str) -> Answe
         proof = _describe_output(terminal.run(["prove", model, *exercise.proof, "--open"]))
     if proof.kind == "good" and (size := proof.outputs[0].result["size"]):
         return Answer("open", "Not solved", proof.outputs, f"The exercise is for any number of processes, not {size}.")
-    if proof.kind == "good" and exercise.property_files:  # the proof says nothing of these properties
-        checked = _check_bounds(terminal, exercise, model)
-        return proof if checked.kind == "good" else checked
-    return proof
+    if proof.kind != "good":
+        return proof
+    if exercise.property_files and (checked := _check_bounds(terminal, exercise, model)).kind != "good":
+        return checked  # the proof says nothing of these properties
+    return _find_size_limit(terminal, exercise, model) or proof
 
 
 def _describe_output(output: Output) -> Answer:

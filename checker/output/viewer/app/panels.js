@@ -17,6 +17,7 @@ export function heading(run, showsVerdict) {
     showsVerdict && violation && html("p", { class: "outcome verdict", tabindex: "0" }, chip("bad", `violated: ${violation.property}`), " ", violation.explanation),
     run.example && !run.branch.length && html("p", { class: "outcome", tabindex: "0" }, chip("good", `possible: ${run.example.question}`), " ", run.example.explanation),
     run.isBeyondBound && html("p", { class: "outcome" }, chip("open", "beyond the bound"), " This sampled run lies outside the bound within which the check holds."),
+    run.plan && html("ol", { class: "plan", tabindex: "0", "aria-label": "The plan of the run" }, run.plan.map((line) => html("li", {}, line))),
     run.exampleRemark && !run.branch.length && html("p", { class: "outcome" }, chip("good", "an example"), ` The check holds within its bounds, and this is one of its runs. ${run.exampleRemark}`),
     run.exhibit !== undefined && html("p", {}, html("a", { href: "index.html" }, "Gallery"), run.exhibit && ` › ${run.exhibit}`),
     fold("about", ["About this run", run.chosen.length > 0 && ` (${run.chosen.map(([id]) => id).join(", ")})`], [
