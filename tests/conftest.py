@@ -18,6 +18,7 @@ import signal
 import sys
 import tempfile
 from collections.abc import Generator, Iterable, Iterator
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -27,6 +28,8 @@ import pytest
 pytest.register_assert_rewrite("tests.common")  # before its first import, so that its assertions show their values
 
 from precede.checker.core.bounds import Bounds  # noqa: E402
+from precede.checker.core.problem import Problem  # noqa: E402
+from precede.checker.search.beyond.sampling import Sampling  # noqa: E402
 from tests.common.support import java, module_isolation, platforms, released, sampling, shared_spark, tiers  # noqa: E402
 from tests.common.support.browser import start_browser, unavailable_reason  # noqa: E402
 
@@ -118,9 +121,15 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> shared_spark
     return shared_spark.Scheduling(config, log)
 
 
+def _open_no_samples(problem: Problem, **options: Any) -> AbstractContextManager[Sampling]:
+    empty = Sampling(problem, **options)
+    empty._sizes = []
+    return nullcontext(empty)
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
-    """Unless a test has the mark `samples`, let checks and proofs in this process take no samples beyond the bound.
+    """Unless a test has the mark `samples`, let this process take no samples but those that test a finished proof.
 
     They cost a second or two each time, and would find the planted bugs that test an engine or the prover. This is no
     fixture, so that it also covers those of a wider scope.
@@ -129,7 +138,8 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
         # What a command prints must not depend on the speed of the machine.
         patches.setattr("precede.checker.support.progress.QUIET_SECONDS", float("inf"))
         if not item.get_closest_marker("samples"):
-            patches.setattr("precede.checker.search.beyond.SIZES", ())
+            patches.setattr("precede.checker.search.beyond.sampling.open_sampling", _open_no_samples)
+            patches.setattr("precede.checker.prover.invariants.searches.Searches.take_short_samples", lambda _: None)
             patches.setattr("precede.checker.replicas.check.ReplicaOptions.widen_beyond_bound", lambda *_: None)
         return (yield)
 

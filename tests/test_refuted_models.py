@@ -6,7 +6,6 @@ import pytest
 
 from precede import check, prove
 from precede.checker.cli import run
-from precede.checker.prover.long_runs.result import LongRuns
 from precede.checker.support.java import find_jar, find_java
 from precede.checker.tlc.common.process import TlcProcess, build_tlc_command
 from precede.checker.tlc.cross_check.configuration import NO_DEADLOCK_CHECK, formula_to_property
@@ -51,14 +50,3 @@ def test_tlc_refutes_each_such_property_in_the_written_module(name, tmp_path):
         tlc = TlcProcess(None, None)  # plain TLC, as `precede tlc FILE` would spend most of its time on the explanation
         tlc.run(build_tlc_command(find_java(), find_jar(None), folder, config.stem, 1, None, False, []), folder)
         assert formula_to_property(tlc.output.violated or "nothing") == refuted
-
-
-@pytest.mark.slow
-def test_ctrl_c_while_a_long_run_is_recorded_keeps_the_violation(tmp_path, capsys, monkeypatch):
-    def interrupt(*arguments):
-        raise KeyboardInterrupt
-
-    monkeypatch.setattr(LongRuns, "record_trace", interrupt)
-    model = f"{CASES}/prove/rules/variants.py:MaxLen"
-    assert run(["prove", model, f"--trace={tmp_path / 'run.json'}"]) == 11
-    assert "violated: Delivery; in a long run" in capsys.readouterr().out and not (tmp_path / "run.json").exists()

@@ -5,7 +5,6 @@ it. docs/internals/prover.md describes the stages.
 
 - `trusted/`: everything in which a bug could give a false proof: the translation, the axioms, and the final check.
 - `invariants/`: the search for the invariant, which only guesses, and the driver `theorem.prove_model`.
-- `long_runs/`: tests of each theorem in long runs of the Python model.
 - `notation/`: the formulas as text and LaTeX, in the model's own names.
 - `tla_notation/`, `smtlib`, `readable_script`: exports of the formulas to TLA+ and to SMT-LIB.
 - `claim_proofs`, `refutations`: run the proofs of the papers' theorems, which are written out in `precede.proofs`.

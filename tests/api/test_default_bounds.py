@@ -36,7 +36,7 @@ def test_a_refusal_does_not_hide_a_short_counterexample(model, processes, sends)
 @pytest.mark.slow
 def test_a_refused_model_gets_the_long_runs():
     theorem = prove(f"{REFUSED}:Late", sends=2)
-    assert (theorem.exit_code, theorem.result.long_runs.violating_run.messages) == (11, 130)
+    assert (theorem.exit_code, theorem.result.trace.count_sends()) == (11, 130)
 
 
 @pytest.mark.slow
@@ -52,9 +52,9 @@ def never_shrinks(before, after):
 
 
 @pytest.mark.slow
-def test_a_property_that_the_long_runs_cannot_evaluate_is_left_out_of_them():
+def test_a_property_that_no_proof_covers_is_still_sampled():
     theorem = prove(f"{REFUSED}:Vectors", property=never_shrinks, sends=1)
-    assert theorem.exit_code == 150 and list(theorem.long_runs["evaluated"]) == ["CausalOrder"]
+    assert theorem.exit_code == 150 and theorem.long_runs["evaluated"]["never_shrinks"] > 1000
     assert "never_shrinks is a " in theorem.outside["what"]
 
 

@@ -20,7 +20,6 @@ from precede.checker.prover.invariants import theorem as prover
 from precede.checker.prover.invariants.rule import driver
 from precede.checker.prover.invariants.rule.wrapping import build_rule
 from precede.checker.prover.invariants.searches import Searches
-from precede.checker.prover.long_runs.background import BackgroundRuns
 from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.checker.search import default_check
 from precede.models import one_page
@@ -55,6 +54,7 @@ def without_later_searches(monkeypatch):
     ("TooFarAhead", 11, 2, 44, "+ 20"),  # 22 of each
     ("BatchLimit", 11, 2, 66, "self.ready(state, p)"),  # 33 of each
 ], ids=lambda value: value if str(value).isalpha() else "")  # fmt: skip
+@pytest.mark.samples
 def test_a_slip_beyond_the_bound_gets_a_short_run_and_a_line(
     name, exit_code, processes, steps, quoted, tmp_path, monkeypatch
 ):
@@ -69,32 +69,23 @@ def test_a_slip_beyond_the_bound_gets_a_short_run_and_a_line(
     assert tried or all(map(theorem.result.why_unproved, theorem.result.names))
 
 
+@pytest.mark.samples
 def test_after_an_early_violation_of_delivery_causal_order_is_still_proved():
     theorem = prove(f"{SLIPS}:SkipsTenth", seeds=1)
     assert (theorem.exit_code, theorem.result.verdicts) == (11, {"CausalOrder": "proved", "Delivery": "violated"})
     assert theorem.invariant and theorem.trace_length == 19  # 10 sends and 9 receipts
 
 
+@pytest.mark.samples
 def test_an_early_violation_of_delivery_hides_none_of_causal_order(monkeypatch):
     monkeypatch.setattr(prover._ProofAttempt, "_try_strategies", lambda *_: None)
     monkeypatch.setattr(Searches, "_search_larger_bounds", lambda *_: None)
-    monkeypatch.setattr(Searches, "_search_guided_runs", lambda *_: None)
     theorem = prove(f"{SLIPS}:TwoFaults")
     assert (theorem.exit_code, theorem.result.trace.violation.property) == (12, "CausalOrder")
     assert theorem.result.verdicts == {"CausalOrder": "violated", "Delivery": "violated"}
 
 
-def test_the_worker_makes_the_long_runs_that_are_needed_after_an_early_violation(monkeypatch):
-    asked = []
-    monkeypatch.setattr(prover._ProofAttempt, "_try_strategies", lambda *_: None)
-    monkeypatch.setattr(Searches, "_search_larger_bounds", lambda *_: None)
-    monkeypatch.setattr(Searches, "_search_guided_runs", lambda *_: None)
-    monkeypatch.setattr(BackgroundRuns, "start", lambda _, problem, effort: asked.append(list(problem.properties)))
-    monkeypatch.setattr(Searches, "run_long", lambda _, properties, proved: asked.append(list(properties)))
-    prove(f"{SLIPS}:SkipsTenth")
-    assert asked == [["CausalOrder"], ["CausalOrder"]]
-
-
+@pytest.mark.samples
 def test_ctrl_c_during_the_proof_keeps_an_early_violation(monkeypatch):
     def interrupt(*arguments):
         raise KeyboardInterrupt
@@ -107,16 +98,8 @@ def test_ctrl_c_during_the_proof_keeps_an_early_violation(monkeypatch):
 @pytest.mark.usefixtures("without_proof")
 def test_what_check_finds_beyond_its_bound_is_found_too(monkeypatch):
     monkeypatch.setattr(prover._ProofAttempt, "_try_strategies", lambda *_: None)
-    for name in ("run_short", "run_long", "_search_guided_runs"):
-        monkeypatch.setattr(Searches, name, lambda *_, **__: None)
     theorem = prove(f"{SLIPS}:Hearsay")
     assert (theorem.exit_code, theorem.result.trace.bounds.processes, theorem.result.trace.bounds.sends) == (12, 4, 4)
-
-
-def test_a_run_that_is_found_after_the_proof_is_shrunk_too():
-    """With a bound of the user's, no short runs come first. The long one has 7 processes and 258 steps."""
-    theorem = prove(f"{SLIPS}:ForgetsWhenCrowded", sends=2, seeds=1)
-    assert theorem.long_runs["runs"][1]["steps"] > 200 and theorem.trace_length == 12 and "\nWhy " in str(theorem)
 
 
 @pytest.mark.usefixtures("without_later_searches")

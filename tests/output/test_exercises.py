@@ -179,6 +179,18 @@ def test_an_answer_with_a_warning_is_not_solved():
     assert answer.verdict == "Not solved" and "a sender can be blocked for ever" in answer.sentence
 
 
+@pytest.mark.slow
+@pytest.mark.samples
+@pytest.mark.parametrize(
+    ("number", "file", "button"),
+    [(1, "e1_cap5", "check"), (1, "e1_three_senders", "check"), (1, "e1_sends12", "check"), (1, "e1_cap2", "prove"),
+     (6, "e6_three_dests", "check")],
+)  # fmt: skip
+def test_an_answer_for_small_runs_is_not_green(number, file, button):
+    source = (Path(__file__).parents[1] / f"cases/search/{file}.py").read_text()
+    assert submit(list(EXERCISES)[number - 1], source, button).verdict in ("Violated", "Not solved")
+
+
 def test_options_of_ones_own_do_not_solve_an_exercise():
     answer = submit("history", edit("history", {}), options="--processes 2 --sends 2")
     assert answer.verdict == "Holds within the bound" and "leave only history.py" in answer.sentence

@@ -10,17 +10,16 @@ from precede.checker.prover.invariants.rule import driver
 def without_counterexample_search(monkeypatch):
     """Let `prove` stop where the induction fails, so that a test sees whether Z3 alone refuses a wrong model."""
     monkeypatch.setattr(theorem._ProofAttempt, "_search_counterexample", lambda self: None)
+    monkeypatch.setattr(searches.Searches, "finish_long_runs", lambda self: None)
 
 
 @pytest.fixture(autouse=True)
 def without_search_after_refusal(monkeypatch):
     """Let `prove` stop at a refusal. These tests are about the refusal itself, and often of a model that is wrong.
 
-    tests/api/test_default_bounds.py has the search that follows, and tests/api/test_unproved_models.py the short runs
-    that come first.
+    tests/api/test_default_bounds.py has the search that follows.
     """
     monkeypatch.setattr(searches.Searches, "test_refused_model", lambda self: None)
-    monkeypatch.setattr(searches.Searches, "run_short", lambda self: None)
 
 
 @pytest.fixture(autouse=True)

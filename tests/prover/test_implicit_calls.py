@@ -14,8 +14,8 @@ from random import Random
 import pytest
 
 from precede import prove
+from precede.checker.core.code.model_code import ModelCode
 from precede.checker.core.loading import load_model
-from precede.checker.prover.long_runs.model_code import ModelCode
 from precede.checker.prover.trusted.smt.solver import check_implication
 from precede.checker.prover.trusted.symexec.context import ignoring_bookkeeping
 from precede.checker.prover.trusted.symexec.errors import Unsupported
@@ -393,7 +393,7 @@ def test_a_number_that_grows_by_additions_may_be_formatted(update, logged):
 
 def test_the_report_of_long_runs_leaves_out_a_constant_that_cannot_be_printed():
     code = load("BIG, LATE = 10**5000, 10**6\ndef code(): return BIG + LATE").code
-    assert ModelCode([code]).constants == {10**6}
+    assert ModelCode([code]).literals == {10**6}
 
 
 LOUD = f"{SEEN}{ENUM} def __repr__(self): SEEN.append(1); return ''\n"

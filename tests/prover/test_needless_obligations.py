@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
+from precede.checker.core.code.model_code import ModelCode
 from precede.checker.core.problem_options import build_problem
-from precede.checker.prover.long_runs.model_code import ModelCode
 from precede.checker.prover.trusted.symexec.operations.iteration import ONLY_ONE
 from precede.checker.prover.trusted.symexec.rewrite_advice import NOT_RAISED
 from precede.checker.prover.trusted.symexec.translation.protocol import translate_protocol

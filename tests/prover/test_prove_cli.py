@@ -13,6 +13,7 @@ import pytest
 from precede.checker.cli import run
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base import houdini
+from precede.checker.prover.invariants.searches import Searches
 from precede.checker.prover.invariants.trial import StrategyTrial
 from precede.checker.prover.trusted.smt import terms
 from precede.checker.prover.trusted.theories.base import axioms
@@ -144,7 +145,7 @@ def test_nothing_is_proved_until_the_checks_that_could_withdraw_it_have_ended(pr
 
 @sweep
 def test_a_stop_after_the_proof_says_that_the_proof_stands(monkeypatch, capsys):
-    monkeypatch.setattr(theorem._ProofAttempt, "_search_blocked_sender", time_out)
+    monkeypatch.setattr(Searches, "finish_long_runs", time_out)
     assert run(["prove", "bss"]) == 0
     assert "the proof stands, but the search for a blocked sender is incomplete: the time" in capsys.readouterr().out
 

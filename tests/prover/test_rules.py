@@ -16,14 +16,14 @@ from precede.checker.prover.invariants.base.strategy import CausalPastStrategy, 
 from precede.checker.prover.invariants.network import strategy as network
 from precede.checker.prover.invariants.network.sampling import COMPARED_RUNS, RUNS
 from precede.checker.prover.invariants.outcome import Outcome
-from precede.checker.prover.invariants.rule import conformance, driver
+from precede.checker.prover.invariants.rule import driver
 from precede.checker.prover.invariants.rule.buffer_search import observe_runs
 from precede.checker.prover.invariants.rule.result import Difference, RuleResult
 from precede.checker.prover.invariants.rule.wrapping import build_rule, with_model
-from precede.checker.prover.long_runs import background
 from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.checker.prover.trusted.symexec.translation.handlers import Traffic
 from precede.checker.prover.trusted.symexec.translation.waiting import IS_KEPT, LEAVES_UNCHANGED
+from precede.checker.search.beyond import sampling
 from precede.checker.support.portable import use_workers
 from tests.common.support.model_proofs import has_late_counterexample, record_unproved_queries
 
@@ -90,12 +90,13 @@ def test_a_worker_makes_the_same_long_comparisons_although_z3_has_run(monkeypatc
     with use_workers(1):
         expected = prove_only_rule("n_bss.py").as_json()["rule"]
     # Earlier tests may have left idle threads, so only the one that listens during Z3's queries counts.
-    monkeypatch.setattr(background, "can_fork", lambda: "precede-signals" not in str(threading.enumerate()))
-    monkeypatch.setattr(conformance, "run_long", None)
-    assert not background.can_fork()
+    started, start = [], sampling.ForkedWorker
+    monkeypatch.setattr(sampling, "can_fork", lambda: "precede-signals" not in str(threading.enumerate()))
+    monkeypatch.setattr(sampling, "ForkedWorker", lambda generate: started.append(generate) or start(generate))
+    assert not sampling.can_fork()
     with use_workers(2):
         assert prove_only_rule("n_bss.py").as_json()["rule"] == expected
-    assert expected["agrees"] and len(expected["long_runs"]) == 4
+    assert expected["agrees"] and started
 
 
 @pytest.mark.slow

@@ -13,7 +13,6 @@ from precede.checker.core.result import SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.live.conversations import plan_conversations
 from precede.checker.prover.invariants.self_messages import interpret
-from precede.checker.prover.long_runs.simulator import Simulator
 from precede.checker.prover.trusted.smt.terms import expand
 from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.checker.prover.trusted.theories import self_messages as theory
@@ -177,12 +176,6 @@ def test_no_other_theory_covers_own_copies():
     encoding = translate_direct(problem.calls.model)
     assert not DirectConditions(encoding, problem.bounds).covers(problem)
     assert theory.SelfDirectConditions(encoding, problem.bounds).covers(problem)
-
-
-def test_long_runs_address_the_sender():
-    simulator = Simulator(build_problem(Waiting).calls, 3, (), lambda: None)
-    simulator.start()
-    assert simulator.send(1, [2]) and simulator.monitor.messages[0].dests == {1, 2, 3}
 
 
 @pytest.mark.slow

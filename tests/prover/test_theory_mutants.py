@@ -11,7 +11,6 @@ from typing import NamedTuple
 import pytest
 import z3
 
-from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants.base.event_clocks import EventClockStrategy
 from precede.checker.prover.invariants.base.strategy import CausalPastStrategy, Strategy
 from precede.checker.prover.invariants.ghost_counters.strategy import GhostCounterStrategy
@@ -19,13 +18,13 @@ from precede.checker.prover.invariants.network.strategy import DeltaStrategy, Ne
 from precede.checker.prover.invariants.order_free import OrderFreeStrategy
 from precede.checker.prover.invariants.self_messages import SelfDirectStrategy, SelfNetworkStrategy
 from precede.checker.prover.invariants.weak_order.strategy import WeakOrderStrategy
-from precede.checker.prover.long_runs import run_long
 from precede.models.catalog import CATALOG
 from tests.cases.prove import total_order
 from tests.common.fixtures.own_copies import Buffering, Waiting
 from tests.common.fixtures.provable_loops import Walrus
 from tests.common.support.model_mutants import source_of, write_model
 from tests.common.support.mutant_verdicts import KILLED, PROVED, UNDECIDED, Proof
+from tests.common.support.samples import sample_model
 from tests.prover.test_event_clocks import Stamps
 
 
@@ -97,8 +96,7 @@ def test_wrong_models_are_killed_and_the_original_is_proved(name, tmp_path):
     assert proof.verdict_on(case.model) == PROVED
     for old, new in case.mutations:
         mutant = write_model(tmp_path, source_of(case.model).replace(old, new), case.model)
-        problem = build_problem(mutant, **case.options)
-        assert run_long(problem.calls, problem.properties, effort=20).violation, f"no bug: {old} -> {new}"
+        assert sample_model(mutant, **case.options).violation, f"no bug: {old} -> {new}"
         expected = UNDECIDED if (name, old) in UNDECIDED_MUTANTS else KILLED
         assert proof.verdict_on(mutant) == expected, f"{old} -> {new}"
 

@@ -13,8 +13,8 @@ from precede.checker.core.problem_options import build_problem
 from precede.checker.core.trace import read_trace
 from precede.checker.core.trace.replay import replay
 from precede.checker.prover.invariants.strategies import choose_strategies
-from precede.checker.prover.long_runs import run_long
 from precede.checker.support.errors import ModelError
+from tests.common.support.samples import sample_model
 
 FILE = Path(__file__).parent.parent / "cases" / "prove" / "fifo_order.py"
 IN_ORDER = f"{FILE}:InOrder"
@@ -41,9 +41,8 @@ def test_sampled_runs_report_a_call_that_the_channel_allows(channel):
 
 @pytest.mark.parametrize("name", ["InOrder", pytest.param("NeverWaits", marks=pytest.mark.slow)])
 def test_long_runs_offer_only_what_the_channel_allows(name):
-    problem = build_problem(f"{FILE}:{name}")
-    found = run_long(problem.calls, problem.properties, effort=0.2)
-    assert found.violation is None and max(run.backlog for run in found.runs) > 10
+    found = sample_model(f"{FILE}:{name}", effort=0.2)
+    assert not found.has_failed and max(taken.backlog for taken in found.taken) > 10
 
 
 @pytest.mark.slow

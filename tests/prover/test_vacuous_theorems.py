@@ -14,9 +14,9 @@ from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants.outcome import Outcome
 from precede.checker.prover.invariants.searches import Searches
 from precede.checker.prover.invariants.trial import StrategyTrial
-from precede.checker.search.directed.blocked_senders import find_blocked_sender
 from precede.models import Model, Packet, Step
 from tests.common.support.mutant_verdicts import KILLED, PROVED, Proof
+from tests.common.support.samples import sample_model
 
 NO_ACKS = f"{Path(__file__).parents[1]}/cases/prove/no_acks.py:M"
 SAME_NAME = (
@@ -52,8 +52,8 @@ def test_stop_and_wait_without_acknowledgements_is_not_proved(sends):
 
 @pytest.mark.slow
 def test_a_long_run_finds_a_window_that_never_reopens():
-    _, counterexample = find_blocked_sender(build_problem(Window).calls, lambda text: None)
-    assert counterexample.explanation.endswith("after its first 256 messages")
+    trace = sample_model(Window, properties=["SendProgress"]).violation
+    assert trace.violation.explanation.endswith("after its first 256 messages")
 
 
 @pytest.mark.slow

@@ -64,9 +64,9 @@ def test_the_run_to_an_exception_is_shrunk(model, size, line):
 @pytest.mark.samples
 def test_an_exception_of_a_property_is_shrunk_and_its_advice_works():
     options = {"processes": 2, "property": lambda state: range(5)[max(state)] >= 0}
-    with pytest.raises(PropertyError, match=r"IndexError.*or give sends=4") as raised:
+    with pytest.raises(PropertyError, match=r"IndexError.*or give strict=False") as raised:
         check("right.py:Quota", **options)
-    assert len(raised.value.trace.steps) == 5 and check("right.py:Quota", sends=4, **options).holds
+    assert len(raised.value.trace.steps) == 5 and check("right.py:Quota", strict=False, **options).holds
 
 
 @pytest.mark.samples
@@ -79,7 +79,7 @@ def test_the_advice_to_declare_the_processes_works():
 @pytest.mark.samples
 def test_a_property_for_four_sends_is_told_the_flag(capsys):
     assert cli.run(["check", "right.py:Held", "--property", "right.py:small_buffer", "--workers", "1"]) == 12
-    assert "or give --sends 4" in " ".join(capsys.readouterr().out.split())
+    assert "or give --no-strict" in " ".join(capsys.readouterr().out.split())
 
 
 def test_under_pytest_the_run_fails_the_test():

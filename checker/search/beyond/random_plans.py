@@ -24,6 +24,8 @@ PUMPS = (
 """For three processes a, b and z: the senders, the sources and the targets of the hold, its kind and its period."""
 PLAIN_TRIALS = 3
 """The first trials have no random detail, since a large mark may leave no work for others."""
+AGING_PERIOD = 7
+"""In one of so many trials, from the next one on, a message grows old while the others talk."""
 MAX_SECOND_MARK = 1100
 PROGRAM_SEEDS = 20_000
 """With more, the seed of a process would not fit into 31 bits."""
@@ -51,25 +53,32 @@ class Trial:
         """Return the phases that the endings share."""
         if self._size.mark:
             return self._draw_pumps()
-        if self._count <= 4 or self._number % 2:
-            return [self._draw_short(Phase()) for _ in range(self._random.randint(0, 2))]
-        sends = self._list_sends(
-            [self._draw_send(p, self._random.choice((self._width, self._count))) for p in self._cast]
-        )
-        if self._number % 4 == 0:  # all send concurrently
+        random, number = self._random, self._number
+        if self._count <= 4 or number % 4 in (2, 3):
+            return [self._draw_short(Phase()) for _ in range(random.randint(0, 2))]
+        widths = (self._width, self._count) if number else (self._count,)
+        sends = self._list_sends([self._draw_send(p, random.choice(widths)) for p in self._cast])
+        if number % 4:  # all send concurrently
             return [Phase(sends, hold=Hold(self._everyone, self._everyone))]
-        if self._random.random() < 0.5:
+        if number % 8:
             return [Phase(sends)]
         # The numbers of messages pass those of the processes.
         return [Phase(sends), Phase(self._list_sends([self._draw_send(1, self._count)]), self._count)]
 
     def draw_ending(self, opening: Sequence[Phase], number: int) -> list[Phase]:
-        """Return the phases of the ending with this number. The first one only crosses the mark."""
+        """Return the phases of the ending with this number. The first one only crosses the mark.
+
+        In the second, the others then send to those from whom packets are withheld.
+        """
         random, last = self._random, opening[-1] if opening else Phase()
         phases = []
-        if self._size.mark and (number == 0 or random.random() < 0.5):
-            phases.append(last._replace(times=random.choice((2, 4, 8, 16, 32)) if number else 8, faults=()))
-        if number or not phases:
+        if self._size.mark and (number < 2 or random.random() < 0.5):
+            phases.append(last._replace(times=random.choice((2, 4, 8, 16, 32)) if number > 1 else 8, faults=()))
+        others = self._everyone - last.hold.sources - last.hold.targets
+        if number == 1 and phases and last.hold.sources and others:
+            sends = [self._draw_send(p, self._width, min(last.hold.targets)) for p in sorted(others)]
+            phases.append(last := Phase(self._list_sends(sends), hold=last.hold._replace(period=0)))
+        elif number or not phases:
             for _ in range(random.randint(0 if phases else 1, 3)):
                 phases.append(last := self._draw_short(last))
         # A window that has not opened again shows only if its sender goes on.
@@ -141,9 +150,8 @@ class Trial:
         )
         if "signal" in self._own_steps and random.random() < 0.3:
             return Hold(random.choice((other, everyone)), everyone, "signals")
-        links = random.choices(((one, other), (everyone, other), (one, everyone), (everyone, everyone)), (2, 3, 1, 1))[
-            0
-        ]
+        choices = (one, other), (everyone, other), (one, everyone), (everyone, everyone)
+        (links,) = random.choices(choices, weights=(2, 3, 1, 1))
         return Hold() if random.random() < 0.2 else Hold(*links, random.choice(("all", "all", "all", "first", "some")))
 
     def _finish_phase(self, sends: Sequence[Send], times: int, hold: Hold, sends_before_faults: int) -> Phase:
@@ -168,6 +176,8 @@ class Trial:
             # The faults come first, so that a duplicate is old when it arrives.
             faults = tuple(Fault(kind, 1, True) for kind in self._faults if kind == "duplicate" and number != 1)
             return [pump._replace(times=max(1, mark - 2), faults=faults)]
+        if number % AGING_PERIOD == PLAIN_TRIALS and self._count > 2:
+            return self._draw_aging(is_plain=number == PLAIN_TRIALS)
         pump = self._draw_pump(PUMPS[number % len(PUMPS)], is_plain=False)
         if number % 3 == 0:
             return self._draw_two_pumps(pump)
@@ -176,6 +186,15 @@ class Trial:
         early = self._list_sends(random.choice(((), (), old, old, self._draw_short(pump).sends)))
         times = (mark - len(early) - random.randint(1, 3)) // random.choice((1, 1, max(1, len(pump.sends))))
         return [pump._replace(sends=early, faults=()), pump._replace(times=max(1, times))]
+
+    def _draw_aging(self, is_plain: bool) -> list[Phase]:
+        """Return a message from a to z that is withheld, and a pump among the others."""
+        a, b, *_, z = self._cast
+        hold, tell = Hold(frozenset([a]), frozenset([z])), self._draw_send(a, 1, b)
+        answer = self._draw_send(b, 1, a)
+        first = self._list_sends([self._draw_send(a, self._width, z), tell])
+        sends = [tell] if is_plain else self._random.choice(([tell], [answer], [tell, answer]))
+        return [Phase(first, hold=hold), Phase(self._list_sends(sends), max(1, self._size.mark - 3), hold)]
 
     def _draw_two_pumps(self, pump: Phase) -> list[Phase]:
         """Return two long phases: one goes past a number, and the next up to one. Either number may be the mark."""

@@ -1,5 +1,6 @@
 """What all sampled runs of a problem share: the model, the sizes that it may have, and how a plan is played."""
 
+import collections
 import copy
 import sys
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
@@ -130,7 +131,8 @@ class Subject:
         homes = () if self.problem.calls.program else (base.__module__ for base in type(self.model).__mro__)
         wrappers = [sys.modules[name] for name in homes if is_checker_module(name)]
         functions = [member for module in (*WATCHED_MODULES, *wrappers) for member in _list_functions(module)]
-        return {*self.code.named.list_code(), *(code for function in functions for code in nested_code(function))}
+        codes = {*self.code.named.list_code(), *(code for function in functions for code in nested_code(function))}
+        return {code for code in codes if code.co_filename != collections.__file__}  # all named tuples share that
 
     @contextmanager
     def calling(self, meter: WorkMeter | None = None) -> Iterator[None]:

@@ -98,9 +98,8 @@ def require_proof(model, **options) -> Proof:
             _holds_in_long_runs=lambda *_: True,
             _withdraw_if_vacuous=lambda _: None,  # some properties have instances only in the long runs
         ),
-        patch.multiple(
-            theorem._ProofAttempt, _search_counterexample=lambda _: None, _search_blocked_sender=lambda _: None
-        ),
+        patch.object(theorem._ProofAttempt, "_search_counterexample", lambda _: None),
+        patch.multiple(Searches, start_long_runs=lambda _: None, finish_long_runs=lambda _: None),
     ):
         outcome = theorem.prove_model(build_problem(model, **{"sends": 2} | options), seeds=1)
     assert outcome.verdict == "proved", (outcome.reasons, outcome.outside, outcome.stopped, outcome.violated)

@@ -6,8 +6,7 @@ import pytest
 
 from precede import check, read_trace
 from precede.checker.core.explanation.reason_text import explain_messages
-from precede.checker.core.problem_options import build_problem
-from precede.checker.prover.long_runs import run_long
+from tests.common.support.samples import sample_model
 
 CASES = Path(__file__).parents[2] / "cases/strict"
 STYLES = "Evicts Seen Newest Full WorkingCopy OnSend Head Frozen Sliced Replaced"
@@ -40,9 +39,11 @@ def test_a_message_that_stays_in_its_buffer_is_not_lost():
     assert [reason.drop for reason in seek("mailroom.py:OnePass").trace.reasons] == [()]
 
 
-@pytest.mark.parametrize(("model", "place"), [("Capped64", "slips.py:57:"), ("Capped", "right.py:124:")])
-def test_a_long_run_names_the_line_without_a_trace(model, place):
-    assert place in run_long(build_problem(f"{CASES}/slips.py:{model}").calls, ["Delivery"], 100).violation.cause
+@pytest.mark.slow
+@pytest.mark.parametrize(("model", "line"), [("Capped64", 57), ("Capped", 124)])
+def test_a_long_run_names_the_line(model, line):
+    trace = sample_model(f"{CASES}/slips.py:{model}", properties=["Delivery"]).violation
+    assert line in [place.line for reason in trace.reasons for place in reason.drop]
 
 
 @pytest.mark.parametrize(("model", "lines"), [("Acknowledges", [13]), ("Retries", []), ("TakesBack", [])])

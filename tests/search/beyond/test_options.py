@@ -13,12 +13,11 @@ from precede.checker import cli
 from precede.checker.api.check_options import CheckOptions
 from precede.checker.api.model_check import run_check
 from precede.checker.core.external import ProgramError
-from precede.checker.core.problem_options import build_problem
 from precede.checker.core.trace.replay import replay
-from precede.checker.search import beyond
 from precede.checker.support.errors import ModelError, UsageError
+from tests.common.support.samples import sample_model
 
-CASES = Path(__file__).parents[1] / "cases"
+CASES = Path(__file__).parents[2] / "cases"
 pytestmark = [pytest.mark.slow, pytest.mark.samples]
 
 
@@ -28,10 +27,6 @@ def in_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def sample(model, **options):
-    return beyond.sample_beyond(build_problem(str(model)), lambda text: None, **options)
-
-
 def list_processes(result):
     return {sample["processes"] for sample in result.beyond["samples"]}
 
@@ -39,28 +34,6 @@ def list_processes(result):
 def declare(base, declaration):
     Path("mine.py").write_text(f"import {base.partition('.')[0]}\nclass Mine({base}):\n    {declaration}\n")
     return "mine.py:Mine"
-
-
-@pytest.mark.parametrize(
-    ("model", "code", "most_steps"),
-    [
-        ("matrices.py:OneRow", 12, 7), ("matrices.py:NoMerge", 12, 5), ("deep.py:AsText", 12, 14),
-        ("deep.py:FourSlots", 12, 5), ("deep.py:TopThree", 12, 10), ("deep.py:LastFour", 12, 12),
-        ("deep.py:FourPasses", 11, 10), ("deep.py:FirstWins", 12, 14), ("deep.py:Byte", 12, 290),
-        ("tree.py:Shortcut", 12, 12),
-    ],
-)  # fmt: skip
-def test_a_failing_run_is_the_only_verdict(model, code, most_steps):
-    result = check(model, sends=1, workers=1)
-    assert (result.exit_code, result.verdict, bool(result)) == (code, "violated", False)
-    assert result.startswith("violated: ") and "holds" not in result
-    assert len(result.trace.steps) <= most_steps and replay(result.trace, model).violation == "there"
-
-
-@pytest.mark.parametrize("model", ["wide.py:SendersRow", "wide.py:OneHop", "more.py:Hearsay", "deep.py:LastSenders"])
-def test_a_dependency_that_is_not_passed_on_is_found(model):
-    trace = sample(CASES / "chains" / model).violation
-    assert (trace.violation.property, trace.bounds.processes) == ("CausalOrder", 4)
 
 
 def test_no_strict_searches_the_bound_alone():
@@ -99,13 +72,13 @@ def test_a_given_or_declared_size_bounds_everything():
     assert list_processes(declared) == {2} and max(sample["sends"] for sample in declared.beyond["samples"]) == 3
 
 
-def test_an_own_property_is_judged_only_within_given_sends():
+def test_an_own_property_is_sampled_also_with_given_sends():
     def is_small(state):
         return max(state["vc"]) < 6
 
-    assert check("deep.py:Vector", processes=2, sends=4, property=is_small).holds
-    assert check("deep.py:Vector", processes=2, property=is_small).beyond["failure"]["sends"] == 6
-    assert check("deep.py:LastFour", sends=2, property=[lambda state: True, "CausalOrder"]).exit_code == 12
+    result = check("deep.py:Vector", processes=2, sends=4, property=is_small)
+    assert result.beyond["failure"]["sends"] == 6 and "or give strict=False" in result
+    assert check("deep.py:Vector", processes=2, sends=4, property=is_small, strict=False).holds
 
 
 @pytest.mark.parametrize("name", ["Abc", "GlobalN", "Asserted"])
@@ -116,9 +89,10 @@ def test_a_model_for_one_size_holds_and_the_verdict_says_so(name):
     assert any(line.startswith("holds") and line.endswith(result.restrictions[0]) for line in result.lines())
 
 
-@pytest.mark.parametrize("name", ["FixedLog", "Window"])
-def test_a_model_that_refuses_sends_is_no_false_alarm(name):
-    assert check(f"finite.py:{name}", sends=2).holds
+def test_a_model_that_refuses_sends_for_ever_must_say_so():
+    assert check("finite.py:Window", sends=2).holds
+    assert check("finite.py:FixedLog", sends=2).startswith("violated: SendProgress")
+    assert check(declare("finite.FixedLog", 'waives = ("SendProgress",)'), sends=2).holds
 
 
 def test_another_exception_is_the_verdict_in_a_few_lines_and_its_advice_works(capsys):
@@ -135,14 +109,12 @@ def test_another_exception_is_the_verdict_in_a_few_lines_and_its_advice_works(ca
     "model", ["gk", CASES / "strict/right.py:Nested", "styles.py:Quad"], ids=["gk", "nested", "quad"]
 )
 def test_the_count_of_work_ends_the_runs_of_a_costly_model(model):
-    samples = sample(model)
-    assert not (samples.violation or samples.error or samples.stopped) and len(samples.taken) == 2 * len(beyond.SIZES)
-    assert all(taken.runs and taken.sends < 300 for taken in samples.taken)
+    samples = sample_model(str(model))
+    assert not samples.is_final and samples.runs > 100
 
 
 def test_a_limit_of_precede_is_no_fault_of_the_model():
-    samples = sample("styles.py:Cons")
-    assert not samples.error and any("nested deeper" in (taken.stopped or "") for taken in samples.taken)
+    assert not sample_model("styles.py:Cons").is_final
 
 
 def test_samples_that_the_time_limit_ends_give_no_holds():

@@ -1,0 +1,47 @@
+"""A fast run must take the steps of the reference semantics, and give its verdict. They share only the player."""
+
+import pytest
+
+from precede.checker.core.problem_options import add_implied_properties, build_problem
+from precede.checker.core.trace.plan import Plan
+from precede.checker.search.beyond.plan_run import Violated
+from precede.checker.search.beyond.random_plans import Trial
+from precede.checker.search.beyond.sizes import Size
+from precede.checker.search.beyond.subject import Subject, play_plan
+from precede.checker.search.beyond.work import WorkMeter
+from tests.common.support.sampling import choose_seeds
+
+PROBLEMS = {
+    "right": ("rst", {"channel": "fifo"}, False),
+    "no order": ("null", {"properties": ["CausalOrder"]}, True),
+    "no FIFO order": ("null", {"properties": ["FifoOrder"]}, True),
+    "no total order": ("bss", {"properties": ["TotalOrder"]}, True),
+    "losses": ("rst", {"losses": 1}, True),
+    "duplicates": ("null", {"duplicates": 1, "properties": ["Integrity"]}, True),
+    "crashes": ("bss", {"crashes": 1, "partial_sends": True, "properties": ["Agreement", "Delivery"]}, True),
+    "signals": ("cykas", {}, False),
+}
+
+
+def play(subject, plan, is_fast):
+    with subject.calling():
+        outcome = play_plan(subject.begin_run(plan.processes, is_fast, WorkMeter()), plan)
+    run = outcome.player.run
+    assert not outcome.is_cut_off and isinstance(outcome.failure, Violated | None)
+    return outcome.failure is not None, run.steps, run.sends, run.deliveries, run.packet_count
+
+
+@pytest.mark.parametrize("case", PROBLEMS)
+def test_both_runs_agree_on_random_plans(case):
+    model, options, is_wrong = PROBLEMS[case]
+    problem = build_problem(model, **options)
+    subject = Subject(problem if "properties" in options else add_implied_properties(problem))
+    failures = 0
+    for seed in choose_seeds(25):
+        trial = Trial(subject, size := Size(3 + seed % 2, 0, True, 0), seed, seed)
+        opening = trial.draw_opening()
+        plan = Plan(size.processes, (*opening, *trial.draw_ending(opening, 1)))
+        fast = play(subject, plan, is_fast=True)
+        assert fast == play(subject, plan, is_fast=False), plan
+        failures += fast[0]
+    assert bool(failures) == is_wrong
