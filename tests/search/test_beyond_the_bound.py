@@ -65,9 +65,8 @@ def in_folder(tmp_path, monkeypatch):
 @pytest.mark.parametrize("model", ["deep_bugs.py:Vector", "gate_plain.py"])
 def test_a_right_model_gets_one_line(model, in_folder):
     result = check(model, sends=2, workers=1)
-    assert result.holds and re.fullmatch(
-        r"also sampled .* runs with up to 18 processes, .*: none fails", result.lines()[-1]
-    )
+    assert result.holds
+    assert re.fullmatch(r"also sampled .* runs with up to 18 processes, .*: none fails", result.lines()[-1])
 
 
 @pytest.mark.slow

@@ -29,6 +29,8 @@ AGING_PERIOD = 7
 MAX_SECOND_MARK = 1100
 PROGRAM_SEEDS = 20_000
 """With more, the seed of a process would not fit into 31 bits."""
+MAX_WIDE_CROWD = 18
+"""With more processes, a round in which each sends to all may use up the work of its size."""
 MAX_CHAIN = 8
 MAX_CLOSING_SENDS = 4
 
@@ -42,7 +44,8 @@ class Trial:
         self._count, calls = size.processes, subject.problem.calls
         self._everyone = frozenset(range(1, self._count + 1))
         self._cast = random.sample(sorted(self._everyone), self._count)
-        self._cast.sort(key=random.choice((1, self._count, 0)).__ne__)  # the first and the last are often special
+        # The first and the last are often special.
+        self._cast.sort(key=(self._count, 1, 0)[number % 3].__ne__)
         self._width = random.choice((1, 1, 2, self._count))
         self._own_steps, self._has_optional = list_own_steps(calls), "optional" in calls.hooks
         # The search has tried the seed 0, and its replies are known.
@@ -54,13 +57,14 @@ class Trial:
         if self._size.mark:
             return self._draw_pumps()
         random, number = self._random, self._number
-        if self._count <= 4 or number % 4 in (2, 3):
-            return [self._draw_short(Phase()) for _ in range(random.randint(0, 2))]
-        widths = (self._width, self._count) if number else (self._count,)
+        if self._count <= 4 or number % 2 == 0:
+            return [self._draw_short(Phase()) for _ in range(random.randint(0, 2) if number else 0)]
+        is_wide = number == 1 and self._count <= MAX_WIDE_CROWD
+        widths = (self._count,) if is_wide else (self._width, self._count)
         sends = self._list_sends([self._draw_send(p, random.choice(widths)) for p in self._cast])
-        if number % 4:  # all send concurrently
+        if number % 4 == 3:  # all send concurrently
             return [Phase(sends, hold=Hold(self._everyone, self._everyone))]
-        if number % 8:
+        if number % 8 == 5:
             return [Phase(sends)]
         # The numbers of messages pass those of the processes.
         return [Phase(sends), Phase(self._list_sends([self._draw_send(1, self._count)]), self._count)]
@@ -193,7 +197,7 @@ class Trial:
         hold, tell = Hold(frozenset([a]), frozenset([z])), self._draw_send(a, 1, b)
         answer = self._draw_send(b, 1, a)
         first = self._list_sends([self._draw_send(a, self._width, z), tell])
-        sends = [tell] if is_plain else self._random.choice(([tell], [answer], [tell, answer]))
+        sends = [tell, answer] if is_plain else self._random.choice(([tell], [answer], [tell, answer]))
         return [Phase(first, hold=hold), Phase(self._list_sends(sends), max(1, self._size.mark - 3), hold)]
 
     def _draw_two_pumps(self, pump: Phase) -> list[Phase]:

@@ -16,6 +16,8 @@ MAX_OWN_SHARE = 40
 """The shares of a small number of the model, and of all of them together."""
 REFERENCE_SHARES = {(3, 0): 2, (4, 0): 2, (6, 0): 2, (12, 0): 2, (3, 16): 2, (2, 128): 4}
 """By processes and mark: for the properties that a fast run cannot judge, if it can judge others."""
+WORK_PER_PROCESS, MAX_CROWD_WORK = 25_000, 2_000_000
+"""More processes than usual add work, since each send costs more."""
 SMALL_MARK, MAX_MARK = 100, 2**17
 WORK_PER_MESSAGE, MAX_LARGE_WORK, MIN_LARGE_WORK = 8_000, 42_000_000, 2_000_000
 """A larger number adds work. If there are several, they share the most, but each keeps the least."""
@@ -48,6 +50,9 @@ def choose_sizes(subject: Subject, effort: float = 1, runs: int | None = None) -
     work = {size: USUAL_WORK * share / sum(shares.values()) for size, share in shares.items()}
     for mark, more in _share_large_work(subject).items():
         work[3, mark, is_fast] = work.get((3, mark, is_fast), 0) + more
+    crowds = [size for size in work if size[0] > max(USUAL_CROWDS)]
+    for size in crowds:
+        work[size] += min(WORK_PER_PROCESS * size[0], MAX_CROWD_WORK / len(crowds))
     fitted = Counter[tuple[int, int, bool]]()
     for (processes, mark, is_fast), amount in work.items():
         fitted[subject.fit_processes(processes, is_fast), min(mark, subject.bounds.sends), is_fast] += int(amount)
