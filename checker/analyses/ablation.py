@@ -151,6 +151,8 @@ class Ablation:
         """A base class for each other file from which the model inherits steps. Those are not removed."""
         self.checked = properties
         """The properties to check. `run_baseline` drops those that have nothing to check."""
+        self.checks_senders = False
+        """Whether the samples of a model without a step look for a blocked sender."""
         self.measures_sizes = measures_sizes
         self.size: MeanSize | None = None
         """The mean size of packets with all steps; None if it is not known."""
@@ -232,10 +234,12 @@ class Ablation:
         changes_runs = any(PURPOSES.get(name) in RUN_CHANGING_PURPOSES for name in violated)
         if changes_runs or not result.complete or any(p.empty for p in result.properties):
             return result, None
-        problem = Problem(calls, self.bounds, left, limits=self.limits)
+        problem = Problem(calls, self.bounds, left, limits=self.limits, checks_senders=self.checks_senders)
         samples = sample_beyond(problem, lambda text: self._on_text(f"{label}: {text}"), processes=self.process_counts)
         if samples.error:
             raise samples.error
+        if samples.refused_processes:  # with all its steps, it runs with each of the `process_counts`
+            raise ModelError(*samples.restrictions)
         return update_result(result, samples), samples.violation
 
     def load_without(self, step: LabelledStep) -> ModelCalls:

@@ -78,6 +78,7 @@ class AblationReport(MeasurementResult):
             self._check = add_verdict(self._check, samples)
             self.baseline = self._check.result
             self.ablation.process_counts = samples.subject.process_counts
+            self.ablation.checks_senders = judged.checks_senders
             self.ablation.sampled_lines = samples.lines
         self.notes = [*problem.notes, *([NOTHING_REMOVED] if self.failure_codes else self._general_notes())]
         self.trace_files: dict[str, dict[str, str]] = {}

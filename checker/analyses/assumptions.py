@@ -22,6 +22,7 @@ from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.problem_options import AnyModel
 from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY, SEND_PROGRESS
 from precede.checker.core.result import Result
+from precede.checker.search.beyond.sample import STALLED
 from precede.checker.search.beyond.sampling import sample_beyond
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.vacuity_checks import add_sending_report
@@ -238,7 +239,9 @@ def _add_samples(cell: Cell, problem: Problem, on_text: Callable[[str], None]) -
     if samples.error:
         raise samples.error
     if (trace := samples.violation) is None:
-        return replace(cell, verdict="incomplete", note=samples.stopped) if samples.stopped else cell
+        if samples.stopped:
+            return replace(cell, verdict="incomplete", note=samples.stopped)
+        return replace(cell, note="; ".join([*samples.restrictions, *[STALLED] * samples.has_stalled]))
     return replace(
         cell, verdict="stuck" if samples.violated == DELIVERY.name else "violated", property=samples.violated,
         trace_length=trace.count_steps(), loop=trace.loop is not None, note=f"with {trace.describe_size()}",

@@ -37,4 +37,6 @@ def format_assumptions(table: Table) -> list[Text]:
         # The switch "crash" leaves the channel alone, so its table cell has the one that the model is made for.
         made_for = cells["crash"].bound.channel if "crash" in cells else ""
         rows.append([model, made_for, f"{sends} {bounds[0].dests}", *(styled.get(s, Text()) for s in SWITCHES)])
-    return [*format_table(rows), Text(), *(Text(f"  {line}") for line in LEGEND)]
+    held = (cell for model in table.models for cell in table.get_row(model).values() if cell.verdict == "holds")
+    limits = dict.fromkeys(f"{cell.model}: {cell.note}" for cell in held if cell.note)
+    return [*format_table(rows), *map(Text, limits), Text(), *(Text(f"  {line}") for line in LEGEND)]

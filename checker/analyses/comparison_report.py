@@ -51,7 +51,7 @@ class ComparisonReport(MeasurementResult):
         if not (comparison.copies and comparison.delivers):
             self.notes.append(NOTHING_DELIVERED if comparison.copies else NOTHING_COMPARED)
         self.refutations: dict[str, str] = {}
-        """By side, how a sampled run fails. A model that fails there is not like one that does not."""
+        """By side, how a sampled run fails."""
 
     def add_samples(self, problems: Sequence[Problem], keeps_processes: bool, on_text: Callable[[str], None]) -> None:
         """If no delivery differs within the bound, sample each of the two problems as `precede check` does."""
@@ -78,8 +78,6 @@ class ComparisonReport(MeasurementResult):
         yield from (Text(f"{side}: {_describe_model(model)}") for side, model in zip("AB", self.models, strict=True))
         for side, refutation in self.refutations.items():
             yield Text(f"{side.upper()} {refutation}; `precede check` shows it", style="bold red")
-        if len(self.refutations) == 1:
-            yield Text("so the two differ, although no delivery does within this bound:")
         yield Text(describe_bounds(self.bounds))
         if comparison.stopped:
             yield Text(f"incomplete: {comparison.stopped}; more differences may exist", style="bold yellow")

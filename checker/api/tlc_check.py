@@ -411,7 +411,7 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
     if samples.stopped:
         result.walks_stopped = samples.stopped
     elif samples.taken:
-        result.text.append(f"precede {samples.describe_coverage()}")
+        result.text.append("; ".join([f"precede {samples.describe_coverage()}", *samples.restrictions]))
     return result
 
 

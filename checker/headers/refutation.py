@@ -24,6 +24,7 @@ from precede.checker.core.result import Result, Schedule
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.event_text import describe
 from precede.checker.render.report import describe_bounds
+from precede.checker.search.beyond.result import Samples
 from precede.checker.search.beyond.sample import STALLED
 from precede.checker.search.beyond.sampling import Sampling
 from precede.checker.search.default_check import check_briefly, find_default_bounds
@@ -229,15 +230,19 @@ class Tester:
         if samples.stopped:
             raise_if_interrupted(samples.stopped)
             raise TimeoutError
-        if loaded is not self.original and samples.has_stalled and not self._has_original_stalled:
+        if loaded is self.original:
+            self.refuses_sends |= any(sample.refuses_sends for sample in samples.taken)
+        elif samples.refused_processes and samples.refused_processes != self._original_samples.refused_processes:
+            return Failure(NO_FAILURE, samples.restrictions[0], self.bounds)
+        elif samples.has_stalled and not self._original_samples.has_stalled:
             return Failure(NO_FAILURE, STALLED, self.bounds, is_conclusive=False)
         self.evidence["long"] = f"{samples.describe_runs()}, beyond the bound"
         return None
 
     @cached_property
-    def _has_original_stalled(self) -> bool:
+    def _original_samples(self) -> Samples:
         problem = Problem(ModelCalls(self.original, self.bounds), self.bounds, self.properties)
-        return Sampling(problem).take(replace(self._limits, seconds=self.seconds_left()), self.report).has_stalled
+        return Sampling(problem).take(replace(self._limits, seconds=self.seconds_left()), self.report)
 
     def shorten(self, loaded: LoadedModel, failure: Failure) -> Failure:
         """Shrink the run of a failure, search breadth-first for a shorter one, and describe its steps."""

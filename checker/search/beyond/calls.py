@@ -3,6 +3,7 @@
 The search within the bound has tested that the model is a pure function. Here its results are only validated.
 """
 
+from collections import Counter
 from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager
 from copy import copy
@@ -18,7 +19,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_calls.snapshots import MAX_ALTERNATIVES, STEP_METHODS, is_trusted
 from precede.checker.core.protocols import OptionalStep
 from precede.checker.support.answer_limit import CallStopped
-from precede.checker.support.errors import ModelError
+from precede.checker.support.errors import ModelError, Stop
 from precede.models import Packet, State, Step
 from .work import OutOfWork, Weight, WorkMeter, weigh
 
@@ -36,7 +37,13 @@ CALLS_PER_CHARGE = 8
 MAX_CALLS_PER_WEIGHING, FAST_GROWTH = 512, 1.5
 """A call is weighed more seldom as the run grows, unless the price has grown by this factor."""
 MAX_SMALL_LENGTH = 200
-"""No call is rightly slow on containers of this length."""
+"""No call is rightly slow on containers that have grown by this length."""
+TESTED_REFUSALS = 64
+"""One of so many refusals of a method is tested, and more of the first ones."""
+
+
+class ChangedState(Stop):
+    """A call in place has changed its state, and then refused. So this is no run of the model."""
 
 
 class PlainCalls(ModelCalls):
@@ -54,11 +61,14 @@ class PlainCalls(ModelCalls):
         self.count = 0
         self.refusals: set[int] = set()
         """The numbers of the calls that have refused."""
+        self.refusal_counts: Counter[str] | None = None
+        """By method. If it is set, some refusals are tested, and may raise ChangedState."""
         self.is_in_call = False
         """After an exception: whether it has come out of the model."""
         self.charged_work = 0
         """The work of the meter a few calls ago."""
         self.state_weight = Weight()
+        self._start_size = 0.0
         self._price, self._next_weighing = float(CALL_WORK), 0
 
     def begin_run(self, processes: int, meter: WorkMeter, copied: Container[int]) -> Self:
@@ -75,8 +85,8 @@ class PlainCalls(ModelCalls):
 
     @property
     def has_small_states(self) -> bool:
-        """Whether a call that takes very long cannot be excused by the size of its state."""
-        return max(self.state_weight.longest, self.state_weight.objects) <= MAX_SMALL_LENGTH
+        """Whether a call that takes very long cannot be excused by the growth of its state."""
+        return _measure_size(self.state_weight) <= MAX_SMALL_LENGTH + 2 * self._start_size
 
     def copy_state(self, state: State) -> State:
         """Return a copy of a state or a packet. Raises ModelError if it cannot be copied."""
@@ -95,7 +105,10 @@ class PlainCalls(ModelCalls):
     def start(self, process: int) -> State:
         """Return the initial state, of which the model keeps no part."""
         with self.on_copies():
-            return self._call("start", self._validate_start, process, self.bounds.processes)
+            state = self._call("start", self._validate_start, process, self.bounds.processes)
+        if process == 1 and not self.program:
+            self._start_size = _measure_size(weigh(state))
+        return state
 
     def list_optional_steps(self, process: int, state: State) -> range:
         """Return the numbers of the optional steps among all internal ones."""
@@ -124,12 +137,28 @@ class PlainCalls(ModelCalls):
         self.is_in_call, result = False, validate(result, *arguments)
         if result is NO_STEPS:
             self.refusals.add(count)
+            if self.refusal_counts is not None and count not in self.copied and method in LOCAL_STEP_METHODS:
+                self.refusal_counts[method] = number = self.refusal_counts[method] + 1
+                if number % TESTED_REFUSALS == 0 or number.bit_count() == 1:
+                    self._test_refusal(method, *arguments)
         elif count >= self._next_weighing and method in LOCAL_STEP_METHODS:
             self._weigh(result[0], len(result))
         if count % CALLS_PER_CHARGE == 0:
             self.meter.charge(CALLS_PER_CHARGE * self._price)
             self.charged_work = self.meter.used
         return result
+
+    def _test_refusal(self, method: str, state: State, *others: Any) -> None:
+        """Repeat a call that has refused, on a copy. Raises ChangedState unless it refuses again, without effect."""
+        self.meter.charge(COPYING_CALL_WORK + 3 * self.copy_work)
+        twin, others = self.copy_state(state), tuple(map(self.copy_state, others))
+        try:
+            result = getattr(self.model, method)(twin, *others)
+            has_step = result is not None and (type(result) is Step or any(True for _ in result))
+        except Exception:
+            raise ChangedState from None
+        if has_step or self.freeze_state(twin) != self.freeze_state(state):
+            raise ChangedState
 
     def _detach_result(self, method: str, result: Any) -> Any:
         """Return a result whose packets share nothing with a state. Only alternatives get copies of the state."""
@@ -173,3 +202,7 @@ class PlainCalls(ModelCalls):
 
 def _price_copy(weight: Weight) -> float:
     return WORK_PER_OBJECT * weight.objects + WORK_PER_ITEM * weight.items
+
+
+def _measure_size(weight: Weight) -> float:
+    return max(weight.longest, weight.objects)

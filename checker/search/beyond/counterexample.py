@@ -41,7 +41,7 @@ MAX_SHORT_STEPS = 250
 MAX_WHOLE_STEPS, MAX_WHOLE_SIZE = 1600, 60_000
 """The limits of a whole trace. Its size is its steps, times the objects of a state and the messages awaited."""
 SHRINKING_STEPS = 30_000
-"""Of all replays of a short run together."""
+"""Of all replays of a short run of 3 processes together. A step costs more among more processes, or in a program."""
 COPYING_WORK, LAST_COPIED_CALLS = 5_000_000, 100
 """An excerpt is confirmed with copies in all calls that refuse, in the last ones, and in the first for so much work."""
 
@@ -109,10 +109,14 @@ class Confirmation:
         schedule = (*run.schedule, *([run.attempt] if run.attempt else ()))
         error = replay_failure(CachedCalls(self._loaded, bounds), bounds, None, properties, schedule, failure)
         if plan is None:
-            error = shrink_failure(error, properties, self._should_stop, self._count_fewest(bounds), SHRINKING_STEPS)
+            fewest, steps = self._count_fewest(bounds), self._count_shrinking_steps(bounds)
+            error = shrink_failure(error, properties, self._should_stop, fewest, steps)
         if isinstance(report := error.report, FailingRun):
             error.report = replace(report, bare_trace=replace(report.bare_trace, source=BEYOND_SOURCE, plan=plan))
         return error
+
+    def _count_shrinking_steps(self, bounds: Bounds) -> int:
+        return SHRINKING_STEPS * 3 // max(3, bounds.processes) // (30 if self._subject.problem.calls.program else 1)
 
     def _count_fewest(self, bounds: Bounds) -> int:
         """Return the fewest processes to which a run may be shrunk."""
@@ -124,7 +128,7 @@ class Confirmation:
         item, own = self._subject.find_property(violated.name), self._subject.problem.bounds
         shrinker = Shrinker(
             self._loaded, item, self._should_stop, self._on_text, reductions=LONG_RUN_REDUCTIONS,
-            max_steps=SHRINKING_STEPS / (30 if run.calls.program else 1), fewest_processes=self._count_fewest(bounds),
+            max_steps=self._count_shrinking_steps(bounds), fewest_processes=self._count_fewest(bounds),
         )  # fmt: skip
         found = ViolatingRun(tuple(run.schedule), (), bounds)
         if is_short or violated.loop is not None:  # this also tests that the loop is fair

@@ -63,6 +63,7 @@ class Player:
         self._phase, self._turns, self._first_step = Phase(), 0, 0
         self._due: list[Fault] = []
         self._random: Random | None = None
+        self.has_refused_send = False
         self.judged_sends = self.judged_backlog = 0
         """The size of the run when it last had nothing withheld or awaited."""
 
@@ -200,6 +201,7 @@ class Player:
 
     def _try_send(self, send: Send) -> bool:
         if not self.run.try_send(send, self._choose):
+            self.has_refused_send = True
             return False
         self._note_step(send.process)
         if self.run.bounds.channel == "rendezvous":  # its receivers have taken steps too

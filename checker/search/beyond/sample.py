@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 
 from precede.checker.core.trace.plan import Phase, Plan
 from precede.checker.core.vacuity import REQUIRED_EVENTS
+from .calls import ChangedState
 from .player import Player, Stalled
 from .random_plans import Trial
 from .sizes import Size
@@ -37,6 +38,7 @@ class Sample:
     backlog: int = 0
     crashes: int = 0
     failing: Plan | None = None
+    refuses_sends: bool = False
     program_seed: int = 0
     """That of the last run."""
     is_slow: bool = False
@@ -64,6 +66,7 @@ class _Sampler:
     def __init__(self, subject: Subject, size: Size, poll: Callable[[Sample, int], None]) -> None:
         self._subject, self._size, self.sample = subject, size, Sample(size)
         self._player: Player | None = None
+        self._refusal_counts = Counter[str]()
         self.meter = WorkMeter(lambda: poll(self.sample, self._player.run.sends if self._player else 0))
 
     def has_work(self, trials: int) -> bool:
@@ -84,6 +87,8 @@ class _Sampler:
         self.sample.program_seed = trial.program_seed
         self._subject.seed_program(trial.program_seed)
         base = self._subject.begin_run(size.processes, size.is_fast, meter)
+        if size.is_fast and not base.run.calls.is_immutable:
+            base.run.calls.refusal_counts = self._refusal_counts
         if not self._play(base, opening, last_work, is_opening=True):
             return
         enough = 2 * meter.used - first_work
@@ -113,6 +118,9 @@ class _Sampler:
         except CUT_OFF as reason:
             self._note_cut(player, reason)
             return not is_opening
+        except ChangedState:
+            self.sample.failing = player.plan
+            return False
         except FAILURES as failure:
             discard(failure)
             self.sample.failing, self.sample.runs = player.plan, self.sample.runs + 1
@@ -135,6 +143,7 @@ class _Sampler:
             max(sample.backlog, player.judged_backlog),
         )
         sample.steps, sample.crashes = max(sample.steps, run.steps), max(sample.crashes, len(run.down))
+        sample.refuses_sends |= player.has_refused_send
         sample.evaluated += run.evaluated
         run.evaluated.clear()
         for name in run.names & REQUIRED_EVENTS.keys():

@@ -19,7 +19,7 @@ from precede.checker.core.problem import Problem
 from precede.checker.support.errors import ImpureModel, ModelError, PropertyError, Stop
 from precede.checker.support.pool_worker import PRINTED
 from precede.checker.support.portable import can_fork, limit_memory, worker_count
-from precede.checker.support.process_pool import ForkedWorker
+from precede.checker.support.process_pool import MAX_GENERATED, ForkedWorker
 from precede.checker.support.progress import counted
 from ..explicit.searches.search import record_early_stop
 from .result import Samples
@@ -134,7 +134,7 @@ class Sampling:
             if reply != PRINTED:
                 self._results[self._answered] = pickle.loads(reply)
             self._answered += 1
-        if self._worker and not self._worker.is_alive:
+        if self._worker and (not self._worker.is_alive or self._answered >= MAX_GENERATED):
             self.close()
 
     def _describe_progress(self, size: Size) -> str:
@@ -168,9 +168,10 @@ class Sampling:
             self.samples.violation = found
         elif size.is_fast and not subject.is_copying:
             # A call has changed its state, and then refused. So no result of a run in place counts.
-            subject.is_copying, self._results = True, {}
+            subject.is_copying, self._results, self._decided = True, {}, 0
+            self.samples.taken.clear()
             self.close()
-            self._decide(self._take(size))
+            raise _GivenUp
         else:
             self.samples.taken.append(sample)
             raise ImpureModel(f"{type(subject.model).__name__} fails in a sampled run, but not when that is repeated")

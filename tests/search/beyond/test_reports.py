@@ -82,9 +82,10 @@ def test_a_property_of_packets_is_sampled_on_signals():
     assert found.violated == "late.py:small" and found.violation.count_sends() == 60
 
 
-def test_a_call_that_never_returns_is_the_verdict():
-    with pytest.raises(ModelError, match="receive"):
-        check("late.py:Spinning", sends=1, answer_limit=1)
+@pytest.mark.parametrize(("model", "method"), [("late.py:Spinning", "receive"), ("ring8.py", "send")])
+def test_a_call_that_never_returns_is_the_verdict(model, method):
+    with pytest.raises(ModelError, match=method):
+        check(model, sends=1, answer_limit=1)
 
 
 def test_a_model_that_computes_longer_gets_fewer_runs():
@@ -117,6 +118,10 @@ def test_assumptions_agrees_with_check(capsys):
 
 def test_ablate_finds_a_step_that_only_more_processes_need(capsys):
     assert "with 4 processes" in run(capsys, "ablate", "headers.py:FiveNeedIt", "--sends=2")[1]
+
+
+def test_ablate_finds_the_step_that_reopens_a_window(capsys):
+    assert "R1 liveness" in run(capsys, "ablate", "win.py", "--sends=1")[1]
 
 
 def test_compare_does_not_pass_a_model_that_check_refutes(capsys):

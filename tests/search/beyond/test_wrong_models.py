@@ -29,6 +29,7 @@ FILES_BY_CODE = {
     12: {
         "search/limits.py": "Window",
         "search/tuned.py": "OneDatagram AgedEntries TwelveBitAck ShortHash",
+        "search/ticket.py": "Ticket",
         "search/m_window.py": "Clocks",
         "search/w11.py": "Windowed",
         "search/w11_deps3.py": "Windowed",
