@@ -137,6 +137,7 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
     with pytest.MonkeyPatch.context() as patches:
         # What a command prints must not depend on the speed of the machine.
         patches.setattr("precede.checker.support.progress.QUIET_SECONDS", float("inf"))
+        patches.setattr("precede.checker.api.beyond_bound.QUIET_SECONDS", float("inf"))
         if not item.get_closest_marker("samples"):
             patches.setattr("precede.checker.search.beyond.sampling.open_sampling", _open_no_samples)
             patches.setattr("precede.checker.prover.invariants.searches.Searches.take_short_samples", lambda _: None)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import sys
+from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -19,9 +21,11 @@ from precede.checker.search.outcome import CheckOutcome
 from precede.checker.support.clock import search_time
 from precede.checker.support.errors import PropertyError
 from precede.checker.support.options import changed_fields, flag_of
-from precede.checker.support.progress import ProgressLine, counted, text_callback
+from precede.checker.support.progress import LoggedProgress, ProgressLine, counted, text_callback
 from precede.checker.support.shell import format_command
 from .check_options import CheckOptions
+
+QUIET_SECONDS = 10
 
 
 def sample_ahead(options: CheckOptions, problem: Problem) -> AbstractContextManager[sampling.Sampling | None]:
@@ -52,7 +56,7 @@ def take_samples(
 
     Raises the error of a model, a program or a property that fails in one.
     """
-    limits, show, started = problem.limits or Limits(), text_callback(progress), search_time()
+    limits, show, started = problem.limits or Limits(), _choose_display(progress), search_time()
     if options.sends == "auto":  # that search uses all its time, and counts end the usual samples soon
         limits, seconds = replace(limits, seconds=limits.seconds if options.runs else None, spent=0.0), 0.0
 
@@ -74,6 +78,13 @@ def take_samples(
             error.report = replace(error.report, is_brief=not options.verbose)
         raise error
     return samples
+
+
+def _choose_display(progress: ProgressLine | None) -> Callable[[str], None]:
+    """A check is silent in a pipe, unless its samples take much longer than the usual ones."""
+    if progress is None or sys.stderr.isatty():
+        return text_callback(progress)
+    return LoggedProgress(QUIET_SECONDS).update
 
 
 def add_samples(

@@ -71,7 +71,7 @@ OBSERVED = {
         limits.seconds == 77,
         limits.memory_bytes == 7 * 2**30,
     ),
-    "precede.checker.api.beyond_bound:sample_beyond": lambda problem, on_text, processes, seed, runs: (seed, runs),
+    "precede.checker.search.beyond.sampling:Sampling.__init__": lambda *_, seed=0, runs=None, **__: (seed, runs),
     "precede.checker.search.dispatch:may_rely_on_source": lambda problem: problem.search.auto_symmetry,
     "precede.checker.output.stepper:Stepper.__init__": lambda self, calls, *rest: (calls.loaded.readings, rest),
     "precede.checker.search.directed.minimization:shrink_trace": lambda *_, **named: named["explore_seconds"],

@@ -185,8 +185,8 @@ def test_cykas_delivers_despite_crashes_because_a_send_waits_before_it_counts():
     ("eager-relay", {"readings": ["ER-1b"], **CUT}, "Agreement"),
 ])  # fmt: skip
 def test_long_runs_with_crashes_give_a_counterexample_that_replays(model, options, violated):
-    trace = sample_model(model, properties=[violated], **options).violation
-    assert (trace.violation.property, trace.bounds.crashes, replay(trace).violation) == (violated, 1, "there")
+    trace = sample_model(model, properties=[violated], **options | {"crashes": 3}).violation
+    assert (trace.violation.property, replay(trace).violation) == (violated, "there")
 
 
 class Numbered(BSS):

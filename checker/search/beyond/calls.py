@@ -68,6 +68,7 @@ class PlainCalls(ModelCalls):
         self.charged_work = 0
         """The work of the meter a few calls ago."""
         self.state_weight = Weight()
+        self.peak_copy_work = 0.0
         self._start_size = 0.0
         self._price, self._next_weighing = float(CALL_WORK), 0
 
@@ -187,6 +188,7 @@ class PlainCalls(ModelCalls):
     def _weigh(self, step: Step, alternatives: int) -> None:
         """Set the price of the calls from now on."""
         self.state_weight = weigh(step.state)
+        self.peak_copy_work = max(self.peak_copy_work, self.copy_work)
         header = weigh(step.packets[0].control) if step.packets else Weight()
         price = CALL_WORK + WORK_PER_SCANNED_ITEM * self.state_weight.longest
         price += WORK_PER_ITEM * header.items if self.is_immutable else _price_copy(header)

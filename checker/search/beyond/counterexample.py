@@ -154,7 +154,7 @@ class Confirmation:
         kept = select_steps(outcome.moves, blamed, finding.process if finding else None)
         kept.update(() if loop is None else [loop])
         calls = first.calls
-        affordable = int(COPYING_WORK / (1 + 2 * calls.copy_work))
+        affordable = int(COPYING_WORK / (1 + 2 * calls.peak_copy_work))
         last = range(calls.count - LAST_COPIED_CALLS, calls.count + 1)
         copied = {*calls.refusals, *range(min(affordable, calls.count)), *last}
         player = self._begin_run(plan.processes, True, copied)

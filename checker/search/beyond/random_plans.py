@@ -217,7 +217,8 @@ class Trial:
         roles = dict(zip("abz", (*self._cast[:2], self._cast[-1]), strict=True))
         senders, sources, targets = (list(dict.fromkeys(roles[role] for role in word)) for word in words)
         hold = Hold(frozenset(sources), frozenset(targets), kind, period) if sources else Hold()
-        width = self._count if is_plain and pattern != STREAM else self._width
+        plain_width = 1 if pattern == STREAM else self._count  # the cheapest stream gets furthest
+        width = plain_width if is_plain else self._width
         sends = [self._draw_send(p, width, roles["z"] if is_plain or random.random() < 0.6 else 0) for p in senders]
         if len(senders) > 1 and roles["b"] not in sends[0].dests and (is_plain or random.random() < 0.5):
             sends.insert(1, self._draw_send(roles["a"], 1, roles["b"]))  # b must hear of a

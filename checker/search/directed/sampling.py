@@ -69,7 +69,7 @@ def search_randomly(problem: Problem, on_progress: OnProgress = None) -> Result:
         violations = {name: report_property(search, name, watch) for name in stats.found}
     stopped = watch.reason or stats.stopped or "every requested property is decided"
     if not (watch.reason or search.is_decided) and stats.runs == options.walks:
-        stopped += ": evidence, not proof"
+        stopped = f"all {stats.runs:,} random walks are taken: evidence, not proof"
     result = _build_result(problem, search, violations, counts)
     return replace(result, stopped=stopped, seconds=watch.seconds, refuses_sends=stats.refuses_sends)
 

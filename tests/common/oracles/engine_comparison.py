@@ -56,6 +56,7 @@ from tests.common.oracles.reference_explorer import (
     live_processes,
 )
 from tests.common.oracles.reference_verdicts import Expected, Verdicts
+from tests.common.support.samples import take_runs
 
 SEARCHES = {
     "bfs": SearchOptions("states"),
@@ -323,7 +324,9 @@ class Comparison:
 
     def check_directed(self) -> None:
         """Check that the guided random search reports only real violations, in runs that are not impossibly short."""
-        for name, discovery in GuidedSearch(self.loaded, self.bounds, self.properties, self.seed).run(5).found.items():
+        for name, discovery in take_runs(
+            GuidedSearch(self.loaded, self.bounds, self.properties, self.seed), 5
+        ).found.items():
             shortest = self.expect(name).length
             assert shortest is not None and len(discovery.schedule) >= shortest, (name, discovery, shortest)
 

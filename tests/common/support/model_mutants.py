@@ -12,6 +12,7 @@ from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.checker.search.directed.search import GuidedSearch
 from precede.checker.support.errors import ModelError
 from tests.common.support.mutant_verdicts import KILLED
+from tests.common.support.samples import take_runs
 from tests.common.support.sampling import SEED, scale_budget
 
 SWAPPED_NAMES = {"i": "j", "j": "i", "k": "j", "d": "j", "m": "state.j"}
@@ -84,7 +85,7 @@ def find_surviving_mutants(proof, model, folder, count):
         with suppress(ModelError, Unsupported):
             problem = build_problem(write_model(folder, with_bounded_loops(mutant), model), sends=8, **proof.options)
             search = GuidedSearch(problem.calls.loaded, problem.bounds, problem.properties, SEED)
-            if violated := sorted(search.run(20).found):
+            if violated := sorted(take_runs(search, 20).found):
                 verdicts[change] = proof.verdict_on(write_model(folder, mutant, model), violated[:1])
         if len(verdicts) == scale_budget(count):
             break

@@ -28,6 +28,7 @@ from precede.checker.search.directed.walks import Moment, Walk, draw_biases, dra
 from precede.checker.support.errors import ModelError
 from tests.common.fixtures.random_problems import draw_problem, explore_problem
 from tests.common.oracles.reference_explorer import TooManyStates
+from tests.common.support.samples import take_runs
 
 DELIVERIES = ("CausalOrder", "Delivery", "Integrity")
 FAULTY = Path(__file__).parents[2] / "cases" / "speed" / "deep_faults.py"
@@ -206,7 +207,7 @@ def test_only_the_reference_semantics_can_say_that_a_model_fails(refuses_all, mo
         monkeypatch.setattr(QuickRun, "_find_send", refuse)
     else:
         monkeypatch.setattr("precede.checker.search.directed.search.SharingRun", refuse)
-    statistics = GuidedSearch(loaded, bounds, ("CausalOrder", "Delivery")).run(50)
+    statistics = take_runs(GuidedSearch(loaded, bounds, ("CausalOrder", "Delivery")), 50)
     assert (statistics.runs, statistics.found) == (50, {})
 
 
@@ -228,7 +229,7 @@ def test_an_exception_of_the_model_in_a_quick_run_counts_although_it_does_not_re
 
     monkeypatch.setattr(CachedCalls, "receive", fail_once)
     with pytest.raises(ModelError, match="only once"):
-        GuidedSearch(load_model("rst"), Bounds(2, 2), DELIVERIES).run(5)
+        take_runs(GuidedSearch(load_model("rst"), Bounds(2, 2), DELIVERIES), 5)
 
 
 def test_a_call_that_was_first_made_apart_counts_when_a_run_makes_it():

@@ -31,6 +31,7 @@ from precede.checker.search.directed.search import GuidedSearch
 from precede.checker.search.directed.shrinking import Shrinker
 from tests.common.fixtures import toy_models as toys
 from tests.common.fixtures.toy_models import send, trace_of
+from tests.common.support.samples import take_runs
 
 REFUTATION_FILES = sorted((Path(__file__).parents[3] / "proofs" / "refutations").glob("*.json"))
 
@@ -47,7 +48,7 @@ def find_violation(model: str, reading: str, property: str, processes: int, send
     """The first violating run of a directed search, not made smaller."""
     loaded = load_model(model, [reading])
     bounds = Bounds(processes, sends, dests=loaded.model.load, channel=loaded.model.channel)
-    found = GuidedSearch(loaded, bounds, (property,), seed).run(5000).found[property]
+    found = take_runs(GuidedSearch(loaded, bounds, (property,), seed), 5000).found[property]
     run = follow_schedule(loaded, bounds, found.schedule, property)
     return record_found_run(loaded, run, property, "test")
 
