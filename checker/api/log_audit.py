@@ -470,7 +470,7 @@ def run_audit(
             frame=options.frame,
         )
         audited = runner.run_audit(request, text_callback(progress))
-    result = AuditResult(audited.exit_code, audited, verbose=options.verbose)
+    result = AuditResult(audited.verdict, audited, verbose=options.verbose)
     if options.html:
         page = page_renderers[-1](result)  # a hook, since pages belong to a higher layer
         write_output(options.html, page, PAGE, "--html")
@@ -478,7 +478,7 @@ def run_audit(
 
 
 def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> AuditResult:
-    """Audit one growing log. The result has only the exit code and the last lines, since the log may be endless."""
+    """Audit one growing log. The result has only the verdict and the last lines, since the log may be endless."""
     from precede.checker.audit.follow.stream import follow, stream_file, stream_stdin
     from precede.checker.audit.output.report import AuditResult
     from precede.checker.audit.sequences.follow import follow_sequences
@@ -496,15 +496,15 @@ def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> Aud
     if options.sequence:
         reading, rules = options.build_read_options(), options.build_sequence_rules()
         configure = options.apply_variant
-        exit_code, advice = follow_sequences(
+        verdict, advice = follow_sequences(
             chunks, name, reading, rules, options.window, add_line, configure, options.restate
         )
-        return AuditResult(exit_code, None, lines, **advice)
+        return AuditResult(verdict, None, lines, **advice)
     fields: dict[str, Any] = {}
     reading = options.build_read_options()
     order = options.build_rules()
-    exit_code = follow(chunks, name, reading, options.window, add_line, order, fields.update, options.restate)
-    return AuditResult(exit_code, None, lines, **fields)
+    verdict = follow(chunks, name, reading, options.window, add_line, order, fields.update, options.restate)
+    return AuditResult(verdict, None, lines, **fields)
 
 
 @explain_arguments

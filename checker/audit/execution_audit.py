@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 import pyarrow as pa
 
 from precede.checker.spark.same_files import FileDigest
-from precede.checker.support.verdicts import Verdict, verdict_exit_code
+from precede.checker.support.verdicts import Verdict
 from .handlers.handler_order import OrderRules
 from .order.evidence import Evidence, hides_pairs
 from .order.execution_analysis import analyse_execution
@@ -82,11 +82,6 @@ class AuditOutcome:
         if self.verdicts["none"] or self.verdicts["fifo"] or self.verdicts.get("race") or self.deviation:
             return Verdict.VIOLATED
         return Verdict.INCOMPLETE if self.doubts else Verdict.HOLDS
-
-    @property
-    def exit_code(self) -> int:
-        """12 if the log violates causal order or the model, 3 if the audit is incomplete, otherwise 0."""
-        return verdict_exit_code(self.verdict)
 
 
 class AuditOptions(NamedTuple):

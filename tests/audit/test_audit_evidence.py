@@ -13,6 +13,7 @@ from precede.checker.audit.follow import stream
 from precede.checker.audit.order.evidence import CAUSES
 from precede.checker.audit.tables import PARTS
 from precede.checker.support.formats.audit import AUDIT
+from precede.checker.support.verdicts import EXIT_CODES
 from tests.common.fixtures.audit_logs import write_log
 from tests.common.fixtures.audit_spans import B_THEN_A, CREATED, ORDERED_PAIR, A, B, span
 from tests.common.oracles.keyed_reference import to_ndjson
@@ -32,8 +33,8 @@ def events(text):
 def follow(log, **options):
     """Follow a log to its end, and return the exit code and the last line."""
     given, lines = AuditOptions(logs=(str(log),), **options), []
-    code = stream.follow([log.read_bytes()], "log", given.build_read_options(), 100, lines.append, given.build_rules())
-    return code, lines[-1]
+    reading, rules = given.build_read_options(), given.build_rules()
+    return EXIT_CODES[stream.follow([log.read_bytes()], "log", reading, 100, lines.append, rules)], lines[-1]
 
 
 IN_ORDER = "s send x k=9; s send y k=9; c consume x; c consume y"

@@ -13,6 +13,7 @@ from precede.checker.audit.follow.monitor import Event, Monitor
 from precede.checker.audit.follow.stream import follow, stream_file
 from precede.checker.audit.readers.sources import ReadOptions
 from precede.checker.audit.tables import DELIVER, KIND_NAMES, SEND
+from precede.checker.support.verdicts import EXIT_CODES
 from tests.common.fixtures.audit_formats import LINE_WRITERS
 from tests.common.fixtures.audit_logs import TRIANGLE, write_log
 from tests.common.oracles.audit_reference import Reference, random_run
@@ -23,9 +24,8 @@ from tests.common.support.sampling import choose_seeds
 def follow_text(text, size=100, window=100):
     """Feed `text` to the monitor in chunks of `size` bytes. Return the exit code and the printed lines."""
     data, output = text if isinstance(text, bytes) else text.encode(), []
-    return follow(
-        (data[i : i + size] for i in range(0, len(data), size)), "log", ReadOptions(), window, output.append
-    ), output
+    chunks = (data[i : i + size] for i in range(0, len(data), size))
+    return EXIT_CODES[follow(chunks, "log", ReadOptions(), window, output.append)], output
 
 
 @pytest.mark.slow

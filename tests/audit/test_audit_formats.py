@@ -238,13 +238,13 @@ def test_spans_are_named_by_topic_and_message_id(tmp_path):
 def test_a_message_that_only_arrived_is_not_delivered_where_deliveries_are_logged(tmp_path):
     sends = "a sends m1 to b\na sends m2 to b\n"
     before = "a sends m0 to b\nb delivers m0\n"
-    assert audit_text(tmp_path, before + sends + "b recv m2\nb recv m1\nb delivers m1").exit_code == 0
-    assert audit_text(tmp_path, sends + "b recv m1\nb recv m2\nb delivers m2").exit_code == 12
+    assert audit_text(tmp_path, before + sends + "b recv m2\nb recv m1\nb delivers m1").verdict == "holds"
+    assert audit_text(tmp_path, sends + "b recv m1\nb recv m2\nb delivers m2").verdict == "violated"
 
 
 def test_an_unusable_optional_field_is_ignored(tmp_path):
     found = audit_text(tmp_path, TRIANGLE.replace('["b"]', '{"x": 1.5}').replace("7.5", '"noon"'))
-    assert (found.exit_code, found.events, found.doubts) == (12, 7, [])
+    assert (found.verdict, found.events, found.doubts) == ("violated", 7, [])
     assert {name: lines["first"] for name, lines in found.logs[0]["unusable_fields"].items()} == {
         "destinations": [2],
         "time": [7],
@@ -291,7 +291,7 @@ def test_a_refusal_names_its_cause(tmp_path, text, cause):
 
 
 def test_an_empty_list_of_destinations_is_a_broadcast(tmp_path):
-    assert audit_text(tmp_path, TRIANGLE.replace('["c"]', "[]")).exit_code == 12
+    assert audit_text(tmp_path, TRIANGLE.replace('["c"]', "[]")).verdict == "violated"
 
 
 def test_a_gzip_bomb_is_refused_within_three_blocks(tmp_path):
@@ -311,7 +311,7 @@ def test_invalid_unicode_in_the_text_of_an_event_with_a_clock_is_part_of_the_id(
     log = '{"msg":"send ID"}\nalice {"alice":1}\n{"msg":"deliver ID"}\nbob {"alice":1, "bob":1}\n'
     for message in ("m1", "\\ud800m1"):
         result = audit_text(tmp_path, log.replace("ID", message))
-        assert (result.exit_code, result.documents[0]["messages"]) == (0, 1)
+        assert (result.verdict, result.documents[0]["messages"]) == ("holds", 1)
 
 
 @pytest.mark.parametrize("last", ["m2", "\\ud800"])
@@ -322,7 +322,7 @@ def test_invalid_unicode_in_one_id_does_not_hide_a_violation_between_two_others(
     for count, (message, known) in enumerate([(ids[1], 2), (ids[0], 2), (last, 3)], 1):
         lines.append(f'{{"msg":"deliver {message}"}}\nbob {{"alice":{known}, "bob":{count}}}\n')
     result = audit_text(tmp_path, "".join(lines))
-    assert (result.exit_code, result.documents[0]["messages"]) == (12, 3)
+    assert (result.verdict, result.documents[0]["messages"]) == ("violated", 3)
 
 
 @pytest.mark.parametrize("other_field", ["", ', "message": null', ', "message": 5'])
@@ -330,11 +330,11 @@ def test_a_text_whose_sequence_number_is_empty_names_no_message(tmp_path, other_
     log = '{"msg":"send seq="MORE}\nalice {"alice":1}\n{"msg":"deliver m1"}\nbob {"alice":1, "bob":1}\n'
     without_id = audit_text(tmp_path, log.replace("send seq=", "work").replace("MORE", ""))
     result = audit_text(tmp_path, log.replace("MORE", other_field))
-    assert (result.exit_code, result.documents[0]["messages"]) == (without_id.exit_code, 1)
+    assert (result.verdict, result.documents[0]["messages"]) == (without_id.verdict, 1)
 
 
 def test_a_huge_first_line_does_not_affect_the_other_lines(tmp_path):
-    assert audit_text(tmp_path, "x" * 4_000_000 + "\n" + TRIANGLE).exit_code == 12
+    assert audit_text(tmp_path, "x" * 4_000_000 + "\n" + TRIANGLE).verdict == "violated"
 
 
 @pytest.mark.parametrize("rounds", [4, pytest.param(scale_budget(20), marks=pytest.mark.slow)])

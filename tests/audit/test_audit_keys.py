@@ -11,6 +11,7 @@ from precede.checker.audit.follow.stream import follow
 from precede.checker.audit.handlers.handler_order import OrderRules
 from precede.checker.audit.readers.sources import ReadOptions
 from precede.checker.support.errors import UsageError
+from precede.checker.support.verdicts import EXIT_CODES
 from tests.common.fixtures.audit_logs import write_log
 from tests.common.oracles.keyed_reference import check_keys, random_keyed_run, to_ndjson, to_otlp
 from tests.common.support.sampling import choose_seeds
@@ -52,7 +53,7 @@ def follow_keys(text, window=1000, size=2000, **rules):
     data, lines = text.encode(), []
     chunks = (data[i : i + size] for i in range(0, len(data), size))
     options = ReadOptions(fields={"key": "key"})
-    return follow(chunks, "log", options, window, lines.append, OrderRules("key", **rules)), lines
+    return EXIT_CODES[follow(chunks, "log", options, window, lines.append, OrderRules("key", **rules))], lines
 
 
 def collect_violated_keys(lines):
@@ -220,4 +221,4 @@ def test_following_keeps_a_violation_whose_sends_leave_the_window(monkeypatch):
 
 def test_following_without_a_key_does_not_pass_over_a_failure():
     lines = events("s send a; s send b; c consume a; c failed a; c consume b").encode().splitlines(True)
-    assert follow(lines, "log", ReadOptions(), 100, lambda line: None) == 3
+    assert follow(lines, "log", ReadOptions(), 100, lambda line: None) == "incomplete"

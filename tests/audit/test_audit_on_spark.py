@@ -47,7 +47,7 @@ def run_audit(logs, out=None, **more):
 @pytest.mark.external
 def test_two_workers_give_the_same_result_as_one_process(logs, tmp_path, monkeypatch):
     local_result, documents = run_audit(logs)
-    assert local_result.engine == "one process" and local_result.exit_code == 12
+    assert local_result.engine == "one process" and local_result.verdict == "violated"
     monkeypatch.setattr(splits, "SPLIT_BYTES", 40000)
     monkeypatch.setattr(executions, "MAX_BATCH_EXECUTIONS", 4)
     memory = 2**30

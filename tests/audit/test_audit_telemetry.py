@@ -38,7 +38,7 @@ def test_each_case_has_its_right_answer(capsys, case, code):
 
 def test_any_number_of_executions_can_be_followed():
     options = ReadOptions(fields={"execution": "key"})
-    assert follow([(CASES / "follow-keys.ndjson").read_bytes()], "log", options, 100, lambda line: None) == 12
+    assert follow([(CASES / "follow-keys.ndjson").read_bytes()], "log", options, 100, lambda line: None) == "violated"
 
 
 def test_a_scenario_may_have_carriage_returns_as_line_ends():

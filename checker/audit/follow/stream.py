@@ -29,7 +29,7 @@ from typing import NamedTuple
 
 import pyarrow as pa
 
-from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, EnvironmentProblem, UsageError
+from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import CP1252_FALLBACK
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, append_restrictions
@@ -125,8 +125,8 @@ def follow(
     rules: OrderRules | None = None,
     on_fields: Callable[..., None] = lambda **fields: None,
     restate: Restate = lambda **changes: "precede audit ...",
-) -> int:
-    """Monitor a log until it ends or the user interrupts, and return the exit code. `emit` receives each output line.
+) -> Verdict:
+    """Monitor a log until it ends or the user interrupts, and return the verdict. `emit` receives each output line.
 
     `on_fields` receives the JSON fields `restrictions` and `readings` as keywords.
 
@@ -145,10 +145,10 @@ def follow(
     readings = [] if follower.output.violations else readings
     for line in format_readings(readings):
         emit(line)
-    exit_code = follower.report_verdict([])
-    restrictions = follower.list_restrictions() if exit_code == HOLDS else follower.list_assumptions()
+    verdict = follower.report_verdict([])
+    restrictions = follower.list_restrictions() if verdict == Verdict.HOLDS else follower.list_assumptions()
     on_fields(restrictions=restrictions, readings=readings)
-    return exit_code
+    return verdict
 
 
 def decode_lines(chunks: Iterable[bytes], name: str) -> Iterator[list[Line]]:
@@ -447,8 +447,8 @@ class _Follower:
         """Return the clauses that restrict every verdict."""
         return [RESOURCES_CAVEAT] if self.latest.lacks_resources else []
 
-    def report_verdict(self, reasons: list[str]) -> int:
-        """Emit the final line, with these reasons for incomplete and all others, and return the exit code."""
+    def report_verdict(self, reasons: list[str]) -> Verdict:
+        """Emit the final line, with these reasons for incomplete and all others, and return the verdict."""
         reasons = [*reasons, *self._find_incomplete_reasons()]
         assumed = self.list_assumptions()
         deliveries = counted(self.deliveries, "delivery", "deliveries")
@@ -458,11 +458,11 @@ class _Follower:
                 f"incomplete: {violations:,} of {deliveries} came too early by the lines, but the times go "
                 f"backwards in line {backward_line:,}; leave out --follow, or ignore them with --field time="
             )
-            return INCOMPLETE
+            return Verdict.INCOMPLETE
         if violations:
             how = "came too early or raced" if self.rules.key else "came too early"
             self.emit("; ".join([f"violated: {violations:,} of {deliveries} {how}", *reasons, *assumed]))
-            return VIOLATED
+            return Verdict.VIOLATED
         if not reasons:
             evidence = self.window.evidence if self.window else self.monitors.collect_evidence(self.options.words)
             checked = evidence.check()
@@ -471,7 +471,7 @@ class _Follower:
                 if not evidence.excuse:  # else the first clause says that there was nothing to compare
                     clauses.insert(0, f"no violation in {deliveries}")
                 self.emit(append_restrictions(f"holds: {'; '.join(clauses)}", self._list_further_restrictions()))
-                return HOLDS
+                return Verdict.HOLDS
             reasons = list(self.recent.choices) if checked.verdict == Verdict.HOLDS else [checked.note]
         self.emit("; ".join([f"incomplete: no violation in {deliveries}", *reasons, *assumed]))
-        return INCOMPLETE
+        return Verdict.INCOMPLETE

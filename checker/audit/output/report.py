@@ -19,11 +19,10 @@ from precede.checker.core.trace.values import printable
 from precede.checker.render.report import fit_lines, format_table, output_width
 from precede.checker.render.text import draw_text
 from precede.checker.render.trace_chart import chart_of
-from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED
 from precede.checker.support.formats.audit import AUDIT, FOLLOWED_AUDIT
 from precede.checker.support.progress import counted
 from precede.checker.support.shell import format_command
-from precede.checker.support.verdicts import Verdict, append_restrictions
+from precede.checker.support.verdicts import Verdict, append_restrictions, verdict_exit_code
 from ..execution_audit import AuditOutcome
 from ..handlers.findings import format_finding
 from ..handlers.handler_order import OrderRules
@@ -47,6 +46,7 @@ VERDICT_LABELS = {
     "race": "handlers of one key overlap",
     "incomplete": "incomplete",
 }
+HEADLINE_STYLES = {Verdict.HOLDS: "green", Verdict.INCOMPLETE: "yellow", Verdict.VIOLATED: "bold red"}
 VERDICT_STYLES = dict(synchronous="green", causal="green", incomplete="yellow")
 NOT_COMPARED_LABELS = {
     "batches": ("pair", "{} within a batch"),
@@ -103,9 +103,9 @@ def build_json_report(result: AuditOutcome) -> Json:
     """Return the whole audit in the precede-audit JSON format."""
     worst = next((v for v in WORST_FIRST if result.verdicts.get(v)), "incomplete")
     return AUDIT.document(
-        verdict="incomplete" if result.exit_code == INCOMPLETE else worst,
+        verdict="incomplete" if result.verdict == Verdict.INCOMPLETE else worst,
         outcome=result.verdict,
-        exit_code=result.exit_code,
+        exit_code=verdict_exit_code(result.verdict),
         answer=format_headline(result),
         restrictions=list_restrictions(result),
         doubts=result.doubts,
@@ -169,7 +169,7 @@ def describe_missing_resources(logs: Iterable[Json]) -> list[str]:
 def list_restrictions(result: AuditOutcome) -> list[str]:
     """Return the clauses of the headline on what the audit has left out or assumed."""
     clauses = _list_log_restrictions(result)
-    if result.exit_code != HOLDS:
+    if result.verdict != Verdict.HOLDS:
         return clauses
     return list_coverage_limits(result.evidence, result.totals, result.rules) + clauses
 
@@ -177,7 +177,7 @@ def list_restrictions(result: AuditOutcome) -> list[str]:
 def _list_log_restrictions(result: AuditOutcome) -> list[str]:
     """Return the restrictions that end the headline. Those on the compared pairs stand beside the count of pairs."""
     assumed = describe_missing_resources(result.logs)
-    if result.exit_code != HOLDS:
+    if result.verdict != Verdict.HOLDS:
         return assumed
     return ([SPANS_CAVEAT] if has_spans(result) else []) + assumed + describe_unread_lines(result.logs)
 
@@ -190,7 +190,7 @@ def format_headline(result: AuditOutcome) -> str:
 def _state_verdict(result: AuditOutcome) -> str:
     if result.deviation:
         return printable(f"violated: {_format_conformance(result.deviation)}")
-    if result.exit_code == VIOLATED:
+    if result.verdict == Verdict.VIOLATED:
         worst = sort_worst_first(result)[0]
         if not worst["causal_pair"]:
             return f"violated: race: {format_finding('race', worst['groups'][0]['example'])}"
@@ -198,7 +198,7 @@ def _state_verdict(result: AuditOutcome) -> str:
         if worst["problem_counts"].get("time-order") and result.rules.order is None:
             text += "; that is by the lines, and the times accuse other deliveries (--order time)"
         return text
-    if result.exit_code == INCOMPLETE:
+    if result.verdict == Verdict.INCOMPLETE:
         return printable(f"incomplete: {result.doubts[0]}")
     deliveries = counted(result.deliveries, "delivery", "deliveries")
     scope = f" within each `{shorten(result.rules.key)}`" if result.rules.key else ""
@@ -268,7 +268,7 @@ def _format_share_within_key(result: AuditOutcome) -> str:
 
 def list_further_reasons(result: AuditOutcome) -> list[str]:
     """Return the reasons for incompleteness that the headline does not mention."""
-    return result.doubts[1:] if result.exit_code == INCOMPLETE else result.doubts
+    return result.doubts[1:] if result.verdict == Verdict.INCOMPLETE else result.doubts
 
 
 def format_summary_row(document: ExecutionDocument) -> list[str]:
@@ -286,19 +286,18 @@ def format_report(result: AuditOutcome, verbose: bool = False) -> Iterable[Text]
     The lines of a violation are wrapped to the width of the output.
     """
     lines = _report_lines(result, verbose)
-    return fit_lines(lines) if result.exit_code == VIOLATED else lines
+    return fit_lines(lines) if result.verdict == Verdict.VIOLATED else lines
 
 
 def _report_lines(result: AuditOutcome, verbose: bool) -> Iterator[Text]:
-    style = {VIOLATED: "bold red", INCOMPLETE: "yellow"}.get(result.exit_code, "green")
-    yield Text(format_headline(result), style=style)
+    yield Text(format_headline(result), style=HEADLINE_STYLES[result.verdict])
     if trace := headline_trace(result):
         yield from (Text(), *draw_text(chart_of(trace)))
-    label = "also" if result.exit_code == INCOMPLETE else "not fully checked"  # only the headline has a verdict
+    label = "also" if result.verdict == Verdict.INCOMPLETE else "not fully checked"  # only the headline has a verdict
     for reason in list_further_reasons(result)[:MAX_SHOWN]:
         yield Text(printable(f"{label}: {reason}"), style="yellow")
     yield from map(Text, format_readings(result.readings))
-    headline_has_command = result.exit_code != VIOLATED and _find_key_finding(result) is not None
+    headline_has_command = result.verdict != Verdict.VIOLATED and _find_key_finding(result) is not None
     if result.key_field and not headline_has_command:
         yield Text(f"if only messages with the same key must be in order: {format_key_command(result)}")
     if unread := result.unread:
@@ -307,7 +306,7 @@ def _report_lines(result: AuditOutcome, verbose: bool) -> Iterator[Text]:
     documents = sort_worst_first(result)[:MAX_SHOWN]
     if documents:
         yield Text()
-        yield from _format_summary_table(documents, must_fit=result.exit_code == VIOLATED)
+        yield from _format_summary_table(documents, must_fit=result.verdict == Verdict.VIOLATED)
     if result.executions > MAX_SHOWN:
         counts = (f"{count:,} {VERDICT_LABELS[verdict]}" for verdict, count in result.verdicts.items() if count)
         yield Text(f"  ... in all {', '.join(counts)}")
@@ -346,7 +345,7 @@ def _format_summary_table(documents: list[ExecutionDocument], must_fit: bool) ->
 def format_read_stats(result: AuditOutcome, limit: int) -> Iterator[str]:
     """Yield lines on at most `limit` logs, on the engine, and the notes."""
     yield from format_logs_read(result.logs, limit)
-    if has_spans(result) and result.exit_code != HOLDS:  # else the headline says it
+    if has_spans(result) and result.verdict != Verdict.HOLDS:  # else the headline says it
         yield SPANS_CAVEAT
     if result.uses_spark:
         divided = f"{result.divided:,} of {counted(result.executions, 'execution')} divided among several tasks"
@@ -522,30 +521,25 @@ class AuditResult(JobResult):
     """The verdict on some logs; true if it `holds`. `details` is None after `follow`, which has only lines of text."""
 
     def __init__(
-        self, exit_code: int, details: AuditOutcome | None, followed: Iterable[str] = (), verbose: bool = False,
+        self, verdict: Verdict, details: AuditOutcome | None, followed: Iterable[str] = (), verbose: bool = False,
         templates: dict[str, Any] | None = None, grouping: list[str] | None = None,
         alternative: dict[str, Any] | None = None, restrictions: Iterable[str] = (),
         readings: Iterable[dict[str, str]] = (),
     ) -> None:  # fmt: skip
-        self._exit_code, self.details, self._followed = exit_code, details, list(followed)
+        self._verdict, self.details, self._followed = verdict, details, list(followed)
         self._verbose, self._templates = verbose, templates
         self._restrictions, self._readings = list(restrictions), list(readings)
         self._groupings = {"grouping": grouping, "alternative": alternative}
 
     @property
-    def exit_code(self) -> int:
-        """12 if causal order or the model is violated, 3 if not everything could be checked, else 0."""
-        return self._exit_code
-
-    @property
-    def verdict(self) -> str:
+    def verdict(self) -> Verdict:
         """`holds`, `violated` or `incomplete`. In the JSON this is the field `outcome`."""
-        return {HOLDS: Verdict.HOLDS, INCOMPLETE: Verdict.INCOMPLETE}.get(self.exit_code, Verdict.VIOLATED)
+        return self._verdict
 
     @property
     def holds(self) -> bool:
         """Whether every log was understood, and no violation was found."""
-        return self.exit_code == HOLDS
+        return self.verdict == Verdict.HOLDS
 
     @property
     def keys(self) -> dict[str, list[str]]:

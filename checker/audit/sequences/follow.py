@@ -14,7 +14,7 @@ from typing import Any
 import pyarrow as pa
 
 from precede.checker.support.errors import UsageError
-from precede.checker.support.verdicts import Verdict, verdict_exit_code
+from precede.checker.support.verdicts import Verdict
 from ..follow.rivals import MAX_LOOSE_TABLES
 from ..follow.stream import add_parser_shape, decode_lines, list_unread_readings, parse_lines
 from ..readers import detection
@@ -52,8 +52,8 @@ def follow_sequences(
     emit: Callable[[str], None],
     configure: Configure,
     restate: Restate,
-) -> tuple[int, dict[str, Any]]:
-    """Monitor a log until it ends or the user interrupts. Return the exit code, and the JSON fields of the advice.
+) -> tuple[Verdict, dict[str, Any]]:
+    """Monitor a log until it ends or the user interrupts. Return the verdict, and the JSON fields of the advice.
 
     `emit` receives each output line. Raises UsageError for a field that the log lacks.
     """
@@ -106,7 +106,7 @@ def follow_sequences(
         emit(alternative.text)
     emit(outcome.format_headline())
     fields = {"templates": templates, "restrictions": outcome.list_restrictions(), "readings": readings}
-    return verdict_exit_code(outcome.verdict), fields | describe_groupings(outcome, alternative)
+    return outcome.verdict, fields | describe_groupings(outcome, alternative)
 
 
 class _LineParser:

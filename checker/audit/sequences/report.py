@@ -8,11 +8,10 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.trace.values import printable
-from precede.checker.support.errors import INCOMPLETE, VIOLATED
 from precede.checker.support.formats.audit import SEQUENCE_AUDIT
 from precede.checker.support.progress import counted
-from precede.checker.support.verdicts import verdict_exit_code
-from ..output.report import MAX_SHOWN, AuditResult, format_location, format_logs_read
+from precede.checker.support.verdicts import Verdict
+from ..output.report import HEADLINE_STYLES, MAX_SHOWN, AuditResult, format_location, format_logs_read
 from ..readings import format_readings
 from ..tables import format_option, list_some, shorten
 from .advice import Alternative, describe_groupings, only_falls
@@ -39,7 +38,7 @@ class SequenceResult(AuditResult):
         readings: Iterable[dict[str, str]] = (),
     ) -> None:
         templates = describe_templates(outcome, command)
-        super().__init__(verdict_exit_code(outcome.verdict), None, templates=templates, readings=readings)
+        super().__init__(outcome.verdict, None, templates=templates, readings=readings)
         self.outcome, self._alternative = outcome, alternative
 
     @property
@@ -50,11 +49,10 @@ class SequenceResult(AuditResult):
     def lines(self) -> Iterable[Text | str]:
         """Return the verdict, the first findings of each kind, and how the logs were read."""
         outcome = self.outcome
-        style = {VIOLATED: "bold red", INCOMPLETE: "yellow"}.get(self.exit_code, "green")
-        yield Text(outcome.format_headline(), style=style)
+        yield Text(outcome.format_headline(), style=HEADLINE_STYLES[self.verdict])
         if self._alternative:
             yield Text(self._alternative.text)
-        if self.exit_code == INCOMPLETE:
+        if self.verdict == Verdict.INCOMPLETE:
             doubts = [f"also: {reason}" for reason in outcome.list_incomplete_reasons()[1:]]  # the headline has one
         else:
             doubts = [f"not fully checked: {reason}" for reason in outcome.list_omissions()]

@@ -18,7 +18,6 @@ from precede.checker.audit.tables import shorten
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.parser import parse_trace
 from precede.checker.render.renderer import draw_diagram
-from precede.checker.support.errors import INCOMPLETE, VIOLATED
 from precede.checker.support.progress import counted
 from precede.models.catalog import CATALOG
 from .document import build_document
@@ -41,7 +40,7 @@ def render_audit_page(audited: AuditOutcome) -> str:
     truncation_note = (
         [f"The first {MAX_LISTED} of {audited.executions:,} executions."] if audited.executions > MAX_LISTED else []
     )
-    verdict = {VIOLATED: "violated", INCOMPLETE: "incomplete"}.get(audited.exit_code, "holds")
+    verdict = audited.verdict
     script = bundle_script("audit.js") if runs else ""
     style = "".join(map(read_asset, (*STYLES, "audit.css")))
     policy, headline = build_policy(script, style, "img-src data: blob:"), escape_html(report.format_headline(audited))
