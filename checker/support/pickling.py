@@ -22,7 +22,12 @@ class DeferredValues:
             return ForwardRef, (value.__name__,)
         if type(value) is LAZY_IMPORT:
             return itemgetter(0), ([value.resolve()],)
-        return super().reducer_override(value)  # type: ignore[misc]
+        reduced = super().reducer_override(value)  # type: ignore[misc]
+        if isinstance(value, type) and reduced is not NotImplemented and len(reduced) > 2:
+            # Its closure holds the whole class, also what cannot be pickled. PySpark 4.0's cloudpickle keeps it.
+            attributes, _ = reduced[2]
+            attributes.pop("__annotate_func__", None)
+        return reduced
 
     def _dynamic_function_reduce(self, function: FunctionType) -> Any:
         reduce = super()._dynamic_function_reduce  # type: ignore[misc]
