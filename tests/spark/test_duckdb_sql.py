@@ -18,6 +18,7 @@ from precede.checker.spark.duckdb_sql.expressions import INT, NeedsSpark, Term
 from precede.checker.spark.duckdb_sql.runner import DUCKDB_TYPES, query_with_duckdb
 from precede.checker.spark.duckdb_sql.selects import Relation, translate_query
 from precede.checker.spark.explore.queries import VIEWS
+from precede.checker.support.errors import UsageError
 from tests.common.fixtures.sql_queries import DUCKDB_QUERIES, summary
 from tests.common.support.sampling import SEED, scale_budget
 
@@ -35,7 +36,7 @@ def test_names_types_and_rows_are_those_of_spark(sql: str) -> None:
     "sql",
     [
         "DROP VIEW states", "SELECT 1 FROM states; SELECT 2 FROM states", "SELECT * FROM read_csv('x')",
-        "SELECT * FROM 'x.csv'", "SELECT * INTO x FROM states", "SELECT nothing FROM states", "FROM states", ";",
+        "SELECT * FROM 'x.csv'", "SELECT * INTO x FROM states", "SELECT current_user FROM states", "FROM states", ";",
         "SELECT level FROM states JOIN locals USING (high)", "SELECT ways, count(*) FROM states",
         "SELECT 1 / level FROM states", "SELECT 1 % level FROM states", "SELECT packets[0] FROM states",
         "SELECT level * 2000000000 FROM states", "SELECT avg(high) FROM states", "SELECT +level FROM states",
@@ -48,6 +49,29 @@ def test_names_types_and_rows_are_those_of_spark(sql: str) -> None:
     ids=lambda sql: sql[:50],
 )  # fmt: skip
 def test_commands_mistakes_and_differences_of_dialect_are_left_to_spark(sql: str) -> None:
+    assert query_with_duckdb(KS_FOLDER, sql, None, 2**30) is None
+
+
+@pytest.mark.parametrize(
+    "sql",
+    [
+        "SELECT nope FROM packets", "SELECT level FROM states s WHERE s.nope > 1", "SELECT seconds FROM packets",
+        "SELECT level FROM levels WHERE level IN (SELECT nope FROM states)",
+    ],
+)  # fmt: skip
+def test_an_unknown_column_is_named_without_spark(sql: str) -> None:
+    with pytest.raises(UsageError, match=r"no column `(nope|seconds)`; the columns are .*level"):
+        query_with_duckdb(KS_FOLDER, sql, None, 2**30)
+
+
+@pytest.mark.parametrize(
+    "sql",
+    [
+        "SELECT level + 1 AS next, next * 2 AS twice FROM levels",
+        "SELECT level FROM levels WHERE level IN (SELECT level FROM states WHERE ways < transitions)",
+    ],
+)
+def test_a_name_from_elsewhere_in_the_query_is_left_to_spark(sql: str) -> None:
     assert query_with_duckdb(KS_FOLDER, sql, None, 2**30) is None
 
 
@@ -67,7 +91,7 @@ def test_garbled_queries_are_translated_or_left_to_spark(rounds: int) -> None:
         words = list(rng.choice(queries))
         index = rng.randrange(len(words))
         words[index : index + rng.randrange(3)] = rng.sample(rng.choice(queries), rng.randrange(3))
-        with suppress(NeedsSpark):
+        with suppress(NeedsSpark, UsageError):
             assert translate_query(" ".join(words), tables).columns
 
 

@@ -35,6 +35,13 @@ class NeedsSpark(Exception):
     """The query contains a construct that is not translated, so Spark must run it."""
 
 
+class UnknownColumn(NeedsSpark):
+    """No column in scope has this `name`. Spark may still know it, for example from an outer query."""
+
+    def __init__(self, name: str, known: list[str]) -> None:
+        self.name, self.known = name, known
+
+
 class Term(NamedTuple):
     """A translated expression: its SQL and type in DuckDB, and its column name in Spark (None: unknown)."""
 
@@ -126,6 +133,8 @@ class Scope:
     def resolve(self, name: str, table: str = "") -> Term:
         """Return the only column that a name refers to. Raises NeedsSpark if there is not exactly one."""
         found = self.matches(name, table)
+        if not found:
+            raise UnknownColumn(name, [column.term.name for column in self.columns if column.term.name])
         require(name and len({column.term.sql for column in found}) == 1)
         return found[0].term
 

@@ -27,7 +27,7 @@ def query_with_duckdb(folder: Path, sql: str, limit: int | None, memory: int) ->
     """Return the first `limit` rows (None: all) of a Spark SQL query, or None if only Spark can run it.
 
     Beyond `memory` bytes, DuckDB spills to temporary files. Raises EnvironmentProblem if the folder is not an
-    exploration or lacks states.
+    exploration or lacks states, and UsageError for an unknown column.
     """
     if not (find_spec("duckdb") and find_spec("sqlglot")):  # an editable install that is older than its checkout
         return None

@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 from itertools import count, pairwise
 from typing import NamedTuple
 
+from precede.checker.support.errors import UsageError
 from . import expressions
 from .expressions import (
     AGGREGATES,
@@ -27,6 +28,7 @@ from .expressions import (
     Node,
     Scope,
     Term,
+    UnknownColumn,
     allow_only,
     node_args,
     only_child,
@@ -53,6 +55,9 @@ OPERAND_ENDS = ("VAR", "IDENTIFIER", "NUMBER", "R_PAREN", "R_BRACKET", "END")
 AMBIGUOUS_OPERATORS = re.compile(r"\b(isnull|notnull|mod|minus)\b", re.IGNORECASE)
 """Words that only one of the two parsers may treat as an operator."""
 
+IMPLICIT_NAMES = re.compile(r"all|col|default|grouping__id|_metadata|(?:session_)?user|current_\w+|local\w+")
+"""Matches what Spark may understand in place of a column that no table has."""
+
 JOINS = {
     "": "INNER", "INNER": "INNER", "CROSS": "INNER", "LEFT": "LEFT", "LEFT OUTER": "LEFT",
     "SEMI": "SEMI", "LEFT SEMI": "SEMI", "ANTI": "ANTI", "LEFT ANTI": "ANTI",
@@ -74,14 +79,31 @@ def format_select_list(terms: list[Term]) -> str:
 
 
 def translate_query(sql: str, tables: dict[str, Relation]) -> Relation:
-    """Translate a query on `tables`. Raises NeedsSpark if it is unsupported or possibly invalid."""
+    """Translate a query on `tables`. Raises NeedsSpark if it is unsupported or possibly invalid.
+
+    Raises UsageError for a column that Spark would certainly not find either.
+    """
     require(len(sql) <= MAX_QUERY_LENGTH and SAFE_QUERY.fullmatch(sql) and not AMBIGUOUS_OPERATORS.search(sql))
     try:
-        result = SelectTranslator(tables).translate_select(_parse(sql), outermost=True)
+        tree = _parse(sql)
+        result = SelectTranslator(tables).translate_select(tree, outermost=True)
+    except UnknownColumn as unknown:
+        require(_is_undefined(unknown.name.lower(), sql, tree, tables))
+        known = ", ".join(dict.fromkeys(unknown.known))
+        raise UsageError(f"the query has no column `{unknown.name}`; the columns are {known}") from None
     except RecursionError:
         raise NeedsSpark from None
     require(all(column.name for column in result.columns))
     return result
+
+
+def _is_undefined(name: str, sql: str, tree: Node, tables: dict[str, Relation]) -> bool:
+    """Return whether neither Spark, nor a table of the query, nor the query itself can give a meaning to a name."""
+    used = (tables.get(node.name.lower()) for node in tree.walk() if node.key == "table")
+    is_stored = any(column.name == name for table in filter(None, used) for column in table.columns)
+    references = sum(node.key == "column" and node.name.lower() == name for node in tree.walk())
+    is_only_referred_to = references == re.findall(r"\w+", sql.lower()).count(name)  # and so is no alias
+    return name.isidentifier() and is_only_referred_to and not (is_stored or IMPLICIT_NAMES.fullmatch(name))
 
 
 def _parse(sql: str) -> Node:
