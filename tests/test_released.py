@@ -1,16 +1,35 @@
 """Tests of the released samples that are not in the folder of every release: the first trace, and exported scripts."""
 
+import json
+import os
+import shutil
 import subprocess
 import sys
 
 import pytest
+from pyarrow import parquet
 
-from precede import replay
+from precede import audit, replay
 from tests.common.support.released import RELEASED
 
 
 def test_a_trace_of_the_first_release_replays():
     assert replay(RELEASED / "trace.json").same
+
+
+@pytest.mark.parametrize(
+    ("folder", "options"), [("pairs", {"diagrams": 0}), ("sequence", {"sequence": "offset", "key": "key"})]
+)
+def test_an_audit_writes_its_stored_table_of_violations_again(tmp_path, monkeypatch, folder, options):
+    monkeypatch.chdir(tmp_path)
+    out = shutil.copytree(RELEASED / "audit-tables" / folder, tmp_path / "out")
+    inputs, stored = json.loads((out / "audit.json").read_text()), parquet.read_table(out / "violations.parquet")
+    [log] = inputs["logs"]  # an audit recognises its log by absolute path and modification time
+    name, log["path"] = log["path"], str(shutil.copyfile(RELEASED / "inputs" / log["path"], tmp_path / log["path"]))
+    os.utime(name, ns=(log["changed"], log["changed"]))
+    (out / "audit.json").write_text(json.dumps(inputs))
+    assert audit(name, out=out, **options).exit_code == 12
+    assert parquet.read_table(out / "violations.parquet", columns=stored.column_names).equals(stored)
 
 
 @pytest.mark.slow

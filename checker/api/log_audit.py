@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 import re
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from os import PathLike
@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Literal, get_args
 
 from precede.checker.core.problem_options import AnyModel, ProblemOptions
 from precede.checker.support.arguments import explain_arguments
+from precede.checker.support.decoding import UTF8, resolve_encoding
 from precede.checker.support.errors import UsageError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.hooks import page_renderers
@@ -47,7 +48,8 @@ if TYPE_CHECKING:
 
     from precede.checker.audit.handlers.handler_order import OrderRules
     from precede.checker.audit.output.report import AuditResult
-    from precede.checker.audit.readers.sources import ReadOptions
+    from precede.checker.audit.readers.sources import Log, ReadOptions
+    from precede.checker.audit.runner import AuditRequest
     from precede.checker.audit.sequences.advice import Setup, Variant
     from precede.checker.audit.sequences.outcome import SequenceOutcome
     from precede.checker.audit.sequences.rules import SequenceRules
@@ -59,7 +61,7 @@ EventOrder = Literal["lines", "time", "merge"]
 Thousands = Literal[",", "."]
 READING_OPTIONS = (
     "send", "receive", "deliver", "other", "fields", "format", "order", "parser", "delimiter", "together", "attempt",
-    "skew", "separate", "process",
+    "skew", "separate", "process", "encoding",
 )  # fmt: skip
 """The options that a suggested command repeats."""
 PATH_FIELD = re.compile(r"process=\((word(?: \w+)+|path(?: [1-9]\d?)?)\)")
@@ -138,6 +140,12 @@ class AuditOptions(SparkOptions):
         "NAME",
         section=Section.READING,
     )
+    encoding: str | None = option(
+        None,
+        "The encoding of the logs that have no byte-order mark, such as cp1252 or shift_jis.  [default: UTF-8]",
+        metavar="NAME",
+        section=Section.READING,
+    )
     order: EventOrder | None = option(
         None,
         "The order of a process's events; merge interleaves the lines of several files by time.  [default: lines]",
@@ -146,7 +154,7 @@ class AuditOptions(SparkOptions):
     )
     out: str | Path | None = option(
         None,
-        "Store tables, diagrams and ShiViz logs here; a second run resumes.",
+        "Store the table of violations here. Without --sequence, also diagrams and ShiViz logs; a second run resumes.",
         metavar="DIR",
         section=Section.OUTPUT,
     )
@@ -255,7 +263,7 @@ class AuditOptions(SparkOptions):
             raise UsageError("--sequence needs the name of a field")
         if self.sequence == self.key:
             raise UsageError("--sequence and --key name the same field; the key says whose positions must rise")
-        for name in ("model", "html", "out", "attempt"):
+        for name in ("model", "html", "attempt"):
             if getattr(self, name) != getattr(AuditOptions, name):
                 raise UsageError(f"--{name} is for an audit of sends and deliveries; leave out --sequence or --{name}")
         if self.follow and self.delimiter:
@@ -266,11 +274,13 @@ class AuditOptions(SparkOptions):
     def build_sequence_rules(self) -> SequenceRules:
         """Return what --sequence checks."""
         from precede.checker.audit.sequences.rules import SequenceRules
+        from precede.checker.audit.tables import MAX_VIOLATIONS
 
         assert self.sequence is not None
         names_channel = any(pair.startswith(("channel=", "topic=")) for pair in self.fields)
         field, order = self.sequence.partition("|")[0], self.build_rules()
         rules = SequenceRules(field, order.key, self.order, self.gaps, self.allow_repeats, names_channel)
+        rules = rules._replace(max_listed=MAX_VIOLATIONS) if self.out else rules
         return rules._replace(skew=order.skew, replicas=next(iter(self.process), None))
 
     def build_read_options(self) -> ReadOptions:
@@ -307,6 +317,9 @@ class AuditOptions(SparkOptions):
             thousands=self.thousands,
             sought=sought,
             aliases=tuple(aliases),
+            has_key=bool(fields.get("key")),
+            allows_repeats=self.allow_repeats,
+            encoding=self._resolve_encoding(),
             partition=fields.get("partition", "partition" if has_partitions else ""),
         )
         # One reader takes all three formats of spans.
@@ -322,6 +335,13 @@ class AuditOptions(SparkOptions):
             naming=path_field[1] if path_field else None,
             processes=self._parse_processes(),
         )
+
+    def _resolve_encoding(self) -> str:
+        try:
+            return UTF8 if self.encoding is None else resolve_encoding(self.encoding)
+        except LookupError, TypeError:
+            examples = "cp1252, cp1250, latin-1, shift_jis, gbk or utf-16-le"
+            raise UsageError(f"--encoding {self.encoding}: unknown; give a name such as {examples}") from None
 
     def _parse_processes(self) -> dict[str, str]:
         """Return the process for each pattern of --process."""
@@ -408,7 +428,7 @@ class AuditOptions(SparkOptions):
         from precede.checker.audit.sequences.advice import Setup
 
         changes = variant.list_changes()
-        options = self._change(**changes)
+        options = self._change(**changes, out=None)
         return Setup(options.build_read_options(), options.build_sequence_rules(), self.restate(**changes))
 
 
@@ -422,15 +442,9 @@ def run_audit(
     lack what the text does not show.
     """
     from precede.checker.audit import runner
-    from precede.checker.audit.on_spark.cluster import Cluster
     from precede.checker.audit.output.report import AuditResult
-    from precede.checker.audit.readers.exclusions import list_unread_options
     from precede.checker.audit.readers.sources import locate_logs
-    from precede.checker.audit.readings import Choice
     from precede.checker.audit.replay.conformance import ModelChoice
-    from precede.checker.audit.sequences.advice import Setup, compare_alternatives
-    from precede.checker.audit.sequences.report import SequenceResult
-    from precede.checker.audit.sequences.runner import audit_sequences
     from precede.checker.spark.storage import parse_storage_path
 
     require_job_outputs({"logs": options.logs, "html": options.html})
@@ -440,19 +454,6 @@ def run_audit(
     algorithm = ModelChoice(options.model, options.readings, options.settings) if options.model else None
     read_options = options.build_read_options()
     with locate_logs(options.logs, read_options) as paths:
-        if options.sequence:
-
-            def audit_whole(setup: Setup) -> SequenceOutcome:
-                reading = replace(setup.reading, piped=read_options.piped, scratch=read_options.scratch)
-                cluster = Cluster(options.master, options.memory, options.spark, options.frame)
-                return audit_sequences(paths, reading, setup.rules, text_callback(progress), cluster)
-
-            outcome = audit_whole(Setup(read_options, options.build_sequence_rules(), options.format_command()))
-            outcome, alternative = compare_alternatives(outcome, options.apply_variant, audit_whole)
-            readings = outcome.choice.list_readings(options.restate) if outcome.choice else []
-            if outcome.verdict == Verdict.INCOMPLETE and outcome.survey:
-                readings += Choice("", list_unread_options(outcome.survey, paths)).list_readings(options.restate)
-            return SequenceResult(outcome, options.format_command(), alternative, readings)
         request = runner.AuditRequest(
             paths=paths,
             read_options=read_options,
@@ -469,11 +470,52 @@ def run_audit(
             spark=options.spark,
             frame=options.frame,
         )
+        if options.sequence:
+            return _audit_sequences(options, request, text_callback(progress))
         audited = runner.run_audit(request, text_callback(progress))
     result = AuditResult(audited.verdict, audited, verbose=options.verbose)
     if options.html:
         page = page_renderers[-1](result)  # a hook, since pages belong to a higher layer
         write_output(options.html, page, PAGE, "--html")
+    return result
+
+
+def _audit_sequences(options: AuditOptions, request: AuditRequest, progress: Callable[[str], None]) -> AuditResult:
+    """Check that positions rise in whole logs, and store the violations if the `request` has a folder."""
+    from precede.checker.audit.on_spark.cluster import Cluster
+    from precede.checker.audit.output.store import SequenceStore, note_unstored_violations
+    from precede.checker.audit.readers.exclusions import list_unread_options, offer_without_stray_files
+    from precede.checker.audit.readings import Choice
+    from precede.checker.audit.runner import describe_inputs
+    from precede.checker.audit.sequences.advice import compare_alternatives
+    from precede.checker.audit.sequences.report import SequenceResult
+    from precede.checker.audit.sequences.runner import audit_sequences
+
+    paths, own = request.paths, request.read_options
+    cluster = Cluster(options.master, options.memory, options.spark, options.frame)
+    store = SequenceStore(request.out) if request.out else None
+
+    def claim_store(logs: Sequence[Log]) -> None:
+        if store:
+            checks = {name: getattr(options, name) for name in ("sequence", "gaps", "allow_repeats", "thousands")}
+            store.claim(describe_inputs(request, logs) | checks | {"replicas": list(options.process)})
+
+    def audit_variant(setup: Setup) -> SequenceOutcome:
+        reading = replace(setup.reading, piped=own.piped, scratch=own.scratch)
+        return audit_sequences(paths, reading, setup.rules, progress, cluster)
+
+    outcome = audit_sequences(paths, own, options.build_sequence_rules(), progress, cluster, claim_store)
+    outcome, alternative = compare_alternatives(outcome, options.apply_variant, audit_variant)
+    readings = outcome.choice.list_readings(options.restate) if outcome.choice else []
+    if outcome.verdict == Verdict.INCOMPLETE and outcome.survey:
+        unread = Choice("", list_unread_options(outcome.survey, paths)).list_readings(options.restate)
+        readings += unread
+        outcome.unread_reasons = [*offer_without_stray_files(outcome.survey, unread), *outcome.unread_reasons]
+    result = SequenceResult(outcome, options.format_command(), alternative, readings)
+    if store:
+        counts = (outcome.counts.findings[kind] for kind in outcome.violating_kinds)
+        outcome.notes = [*outcome.notes, *note_unstored_violations(counts)]
+        store.finish(result.as_json(), result.tabulate_violations())
     return result
 
 
@@ -531,6 +573,7 @@ def audit(
     other: Iterable[str] | str = (),
     field: Mapping[str, str] | Iterable[str] | str = (),
     format: LogFormat | None = None,
+    encoding: str | None = None,
     order: EventOrder | None = None,
     out: str | Path | None = None,
     parser: str | None = None,

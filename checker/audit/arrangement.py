@@ -32,8 +32,8 @@ from .readings import (
     UNORDERED_TOPICS,
     Choice,
     ask_for_order,
+    ask_for_row_order,
     ask_how_to_join,
-    ask_lines_or_times,
     ask_names_or_dates,
     ask_one_or_several,
     require_agreement,
@@ -135,7 +135,7 @@ class Arrangement:
             return None
         if verdict == Verdict.VIOLATED and "cycle" in other.doubts:
             return None
-        return require_agreement([verdict, other.verdict], ask_lines_or_times(self.survey.logs))
+        return require_agreement([verdict, other.verdict], ask_for_row_order(self.survey.logs))
 
     def _check_file_order(self, verdict: Verdict, relations: FileRelations) -> Choice | None:
         """Return a choice if the verdict rests on a guess about the order of the files of a process within a run."""

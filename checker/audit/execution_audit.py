@@ -118,7 +118,7 @@ def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
     mark_incomplete(document, not options.partly_read.isdisjoint(files))
     if not options.is_stored:
         return build_row(document, drawn)
-    return build_row(document, drawn, builder.violation_rows(), format_shiviz_log(analysis))
+    return build_row(document, drawn, builder.violation_rows() + builder.race_rows(), format_shiviz_log(analysis))
 
 
 def build_row(

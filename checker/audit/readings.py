@@ -15,6 +15,7 @@ from precede.checker.core.trace.values import printable
 from precede.checker.support.verdicts import Verdict
 from .problem_codes import PROBLEM_CODES
 from .readers.sources import Log
+from .tables import shorten
 
 ONE_LOG = "all"
 """The name that a printed command gives to --together."""
@@ -53,9 +54,10 @@ def require_agreement(verdicts: Iterable[Verdict | None], choice: Choice) -> Cho
     return choice if None in distinct or len(distinct) > 1 else None
 
 
-def format_readings(readings: Sequence[dict[str, str]]) -> list[str]:
-    """Return a line of the report for each entry of the JSON field `readings`."""
-    return [printable(f"if {reading['condition']}: {reading['command']}") for reading in readings]
+def format_readings(readings: Sequence[dict[str, str]], headline: str = "") -> list[str]:
+    """Return a line of the report for each entry of the JSON field `readings` that the `headline` does not have."""
+    lines = (printable(f"if {reading['condition']}: {reading['command']}") for reading in readings)
+    return [line for line in lines if line not in headline]
 
 
 def ask_one_or_several(finding: str, **joining: Any) -> Choice:
@@ -104,17 +106,22 @@ def ask_names_or_dates(logs: Sequence[Log]) -> Choice:
     )
 
 
-def ask_lines_or_times(logs: Sequence[Log]) -> Choice:
-    """Return the choice for files that their times interleave, if the rows of one contradict these."""
+def ask_lines_or_times(doubt: str, time_field: str | None = None, lines: str = "lines", **by_time: Any) -> Choice:
+    """Return the choice for a log whose lines and times give different answers, as `doubt` describes.
+
+    `lines` is the value of --order that keeps the order of the lines. `by_time` has further options for the times.
+    """
+    times = f"`{shorten(time_field)}` has" if time_field else "the times have"
+    return Choice(
+        f"{doubt}; give --order {lines} if the lines have the true order, or --order time if {times} it",
+        {f"{times} the true order": {"order": "time", **by_time}, "the lines have it": {"order": lines}},
+    )
+
+
+def ask_for_row_order(logs: Sequence[Log]) -> Choice:
+    """Return that choice for files that their times interleave, if the rows of one contradict these."""
     are_parts = all(log.shares_layout or log.table for log in logs)
     # "lines" would take other files one after the other.
     lines = "lines" if are_parts and all(log.inside for log in logs) else "merge"
-    file = "part file" if are_parts else "file"
-    return Choice(
-        f"the rows of a {file} contradict their times, and the two orders give different answers; give --order time "
-        f"or --order {lines}",
-        {
-            "the times say when each row was logged": {"order": "time"},
-            "each file's rows are in order": {"order": lines},
-        },
-    )
+    doubt = f"the rows of a {'part file' if are_parts else 'file'} contradict their times"
+    return ask_lines_or_times(f"{doubt}, and the two orders give different answers", lines=lines)

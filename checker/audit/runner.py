@@ -26,6 +26,7 @@ from precede.checker.core.loading.user_files import UserFiles, record_user_files
 from precede.checker.runtime.step_records import locate_steps
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
 from precede.checker.spark.storage import StoragePath
+from precede.checker.support.decoding import UTF8
 from precede.checker.support.verdicts import Verdict
 from precede.checker.support.version import TOOL
 from .arrangement import Arrangement
@@ -39,10 +40,10 @@ from .matching.message_ids import replace_column
 from .on_spark.cluster import Cluster
 from .order.evidence import Evidence
 from .output.report import build_json_report
-from .output.store import AuditStore
+from .output.store import AuditStore, note_unstored_violations
 from .process_readings import join_stated_processes
 from .readers.detection import CLOCKS, SHIVIZ
-from .readers.exclusions import list_unread_options
+from .readers.exclusions import list_unread_options, offer_without_stray_files
 from .readers.read_stats import STATS_COLUMNS, LogSurvey, mixes_zones
 from .readers.row_order import arrange_logs, choose_row_order
 from .readers.sources import Log, ReadOptions, count_logs, detect_logs, read_all, read_spans
@@ -108,6 +109,8 @@ def _run_audit(request: AuditRequest, user_files: UserFiles, progress: Callable[
     result, store = cluster.run(logs, request.read_options, audit_logs)
     if store:
         result.notes[:0] = store.notes
+        counts = (max(document["early_deliveries"], document["races"]) for document in result.documents)
+        result.notes += note_unstored_violations(counts)
         store.finish(build_json_report(result), request.diagrams)
     return result
 
@@ -171,6 +174,9 @@ def _audit_logs(
         chosen, _, choice = readings.decide(result, evaluate)
         if is_stored_later or chosen is not likeliest:
             result = add_up(chosen, chosen.main.audit(done), store)
+    if undecoded := survey.list_decoding_reasons():
+        result.is_contested, result.doubts, result.traces, result.deviation = True, undecoded, {}, None
+        return result, store
     if choice:
         result.doubts.insert(len(result.doubts) if result.verdict == Verdict.INCOMPLETE else 0, choice.reason)
         result.is_contested, result.readings = True, choice.list_readings(request.restate)
@@ -178,7 +184,9 @@ def _audit_logs(
     if result.verdict == Verdict.INCOMPLETE:
         if "within-skew" in result.codes and rules.skew:
             result.readings += Choice("", ONE_CLOCK).list_readings(request.restate)
-        result.readings += Choice("", list_unread_options(survey, request.paths)).list_readings(request.restate)
+        unread = Choice("", list_unread_options(survey, request.paths)).list_readings(request.restate)
+        result.readings += unread
+        result.doubts[:0] = offer_without_stray_files(survey, unread)
     return result, store
 
 
@@ -225,6 +233,7 @@ def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any
     options = {
         "fields": dict(request.read_options.fields),
         "words": dict(request.read_options.words.custom),
+        "encoding": request.read_options.encoding != UTF8 and request.read_options.encoding,
         "order": request.rules.order,
         "attempt": request.rules.attempt != "successful" and request.rules.attempt,
         "separate": request.read_options.separate,

@@ -10,7 +10,7 @@ from `sequence` to `is_presumed` are for spans:
   `earliest_time` for a handler. `latest_end` and `is_presumed` likewise record what the span leaves open.
 
 `--out` stores each finished execution as a row of `PARTS`, and derives `EXECUTIONS`, `PROBLEMS` and `VIOLATIONS` from
-those rows. These four are Parquet files.
+those rows. These four are Parquet files. With --sequence, it stores only `SEQUENCE_VIOLATIONS`.
 """
 
 from __future__ import annotations
@@ -100,8 +100,10 @@ PROBLEM_COLUMNS = [
     _column("code", pa.string(), "what kind of problem: see `precede audit --help`"),
     _column("text", pa.string(), "what is wrong, in words"),
 ]
+MAX_VIOLATIONS = 100_000
+"""The most stored violations of each kind, for one execution."""
 VIOLATION_COLUMNS = [
-    _column("early", pa.string(), "the message that was delivered too early"),
+    _column("early", pa.string(), "the message that was delivered too early, or whose handler began too early"),
     _column("process", pa.string(), "where"),
     _column("early_file", pa.string(), "the log with that delivery"),
     _column("early_line", pa.int64(), "its line"),
@@ -112,16 +114,33 @@ VIOLATION_COLUMNS = [
     _column("fifo", pa.bool_(), "whether an earlier message of the same sender to the process came later or never"),
     _column("held_events", pa.int64(), "events of the process for which the early one should have been held; or null"),
     _column("held_time", pa.float64(), "the same in the time of the log, or null"),
+    _column("kind", pa.string(), "early; or race, if the handlers of the two messages overlap"),
+    _column("key", pa.string(), "the key of the early message, or null"),
+    _column("late_file", pa.string(), "the log with the delivery of the late one, or null"),
 ]
 EXECUTION_COLUMN = _column("execution", pa.string(), "the name of the execution")
 PROBLEMS = pa.schema([EXECUTION_COLUMN, *PROBLEM_COLUMNS])
 VIOLATIONS = pa.schema([EXECUTION_COLUMN, *VIOLATION_COLUMNS])
+SEQUENCE_VIOLATIONS = pa.schema(
+    [
+        _column("kind", pa.string(), "regression, repeat or gap"),
+        _column("consumer", pa.string(), "the consumer group, or else the service or process"),
+        _column("stream", pa.string(), "the topic, partition and sender within which positions count; or null"),
+        _column("key", pa.string(), "the value of --key; null without it, and for a gap between offsets"),
+        _column("value", pa.string(), "the position of the record, as the log spells it"),
+        _column("file", pa.string(), "the log"),
+        _column("line", pa.int64(), "the line, the row or the span, from 1"),
+        _column("other_value", pa.string(), "the higher or equal position before it, or the last one before the gap"),
+        _column("other_file", pa.string(), "the log with that position"),
+        _column("other_line", pa.int64(), "its line"),
+    ]
+)
 PARTS = pa.schema(
     [
         EXECUTION_COLUMN,
         _column("document", pa.string(), "what was found, as the JSON of one of the `executions` of precede-audit"),
         _column("problems", pa.list_(pa.struct(PROBLEM_COLUMNS)), "what is not well-formed"),
-        _column("violations", pa.list_(pa.struct(VIOLATION_COLUMNS)), "deliveries too early"),
+        _column("violations", pa.list_(pa.struct(VIOLATION_COLUMNS)), "deliveries too early, and then races"),
         _column("diagrams", pa.list_(pa.string()), "space-time diagrams around violations, SVG"),
         _column("traces", pa.list_(pa.string()), "the same as the texts of trace files"),
         _column("shiviz", pa.string(), "the execution as a log for ShiViz, or null where it is too long"),

@@ -64,7 +64,7 @@ def test_a_parser_sees_the_whole_line(tmp_path):
 def test_a_followed_line_waits_for_its_last_part():
     line = "x" * 40_000
     chunks = [f"{part}\n".encode() for part in [*cri(line), *cri(line)[:2]]]
-    *finished, rest = decode_lines(chunks, "log")
+    *finished, rest = decode_lines(chunks, "log", "utf-8")
     assert finished == [[], [], [(3, f"{TIME} stdout F {line}")], [], []]
     assert rest == [(5, CUT_SHORT)]
 

@@ -591,7 +591,7 @@ def test_all_files_have_one_order_of_day_and_month(tmp_path, notation, write):
 def test_a_clock_of_twelve_hours_does_not_reverse_the_files(tmp_path):
     rows = respell(meter(), "%m/%d/%Y %I:%M:%S")  # each day runs from 12:00 to 08:00
     save(tmp_path, {"app.log.1": rows[:6], "app.log": rows[6:]})
-    assert codes(tmp_path, **OFFSET) + codes(tmp_path, order="lines", **OFFSET) == [3, 0]
+    assert codes(tmp_path, **OFFSET) + codes(tmp_path, order="lines", **OFFSET) == [3, 12, 0, 0]
 
 
 def test_all_blocks_of_a_file_have_one_order_of_day_and_month(tmp_path, monkeypatch):

@@ -300,7 +300,7 @@ def test_a_gzip_bomb_is_refused_within_three_blocks(tmp_path):
         audit_text(tmp_path, bomb)
     (tmp_path / "bomb.gz").write_bytes(bomb)
     with pytest.raises(EnvironmentProblem, match="300 times its size"):
-        list(islice(read_chunks(tmp_path / "bomb.gz"), 3))
+        list(islice(read_chunks(tmp_path / "bomb.gz", "utf-8"), 3))
 
 
 def test_a_field_name_with_invalid_unicode_affects_only_its_line(tmp_path):

@@ -92,7 +92,7 @@ def test_all_advice_names_options_of_this_command(capsys):
     texts = (path.read_text() for path in sources if path.name != "log_generator.py")  # a command of its own
     # The one exception is in a remark on `kubectl logs`.
     named = {option for text in texts for option in re.findall(r"(?<![\w-])--[a-z][a-z-]*", text)}
-    assert named - known == {"--prefix"}
+    assert named - known == {"--all", "--prefix"}
 
 
 SENDS = span("s", "PRODUCER", "a", 1, k="7") + span("s", "PRODUCER", "b", 3, k="7")

@@ -379,7 +379,7 @@ FOLLOW_REMEDIES = [
         edit=("2}", '2,"partition":0}'),
     ),
     Remedy(
-        "when it took them (without --follow)",
+        "the times contradict the order of the lines",
         "seq,time|1,30|2,40|3,50|4,20",
         12,
         SEQUENCE | {"window": 1},

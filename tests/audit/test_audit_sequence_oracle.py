@@ -84,9 +84,21 @@ def find_disorder(counts, records, rules):
     return list(found.values())
 
 
+def has_newest_first(rows, rules):
+    """Return whether the times fall in most groups of a file, or if that is a draw, in most files."""
+    for columns in (rules.group_columns, ()):
+        groups = split([row for row in rows if row["time"] is not None], ["file", *columns])
+        if fall := sum(np.sign(group[0]["time"] - group[-1]["time"]) for group in groups):
+            return fall > 0
+    return False
+
+
 def count_by_definition(rows, rules, limit):
     """Return the `SequenceCounts` that `sequences.rules` defines, with `limit` examples and keys of each kind."""
     rows = sorted(rows, key=lambda row: (row["file"], row["line"]))
+    is_newest_first = rules.order == "time" and has_newest_first(rows, rules)
+    if is_newest_first:  # equal times are taken in the most favourable order
+        rows.sort(key=lambda row: 0 if row["value"] == "?" else position(row))
     if rules.order == "time":
         rows.sort(key=lambda row: np.inf if row["time"] is None else row["time"])
     usable = [row for row in rows if row["value"] != "?"]
@@ -95,6 +107,12 @@ def count_by_definition(rows, rules, limit):
         len(split(records, ("consumer", "stream", "key", *more))) for more in ((), ["value"], ["value", "identity"])
     )
     counts = SequenceCounts(records=len(records), lanes=lanes, pairs=positions - lanes, ties=messages - positions)
+    counts.is_newest_first = is_newest_first and bool(records)
+    counts.has_equal_times = is_newest_first and any(
+        position(low) < position(high) and (low["file"] != high["file"] or low["line"] < high["line"])
+        for group in split([row for row in records if row["time"] is not None], [*rules.group_columns, "time"])
+        for low, high in itertools.permutations(group, 2)
+    )
     counts.left_out = Counter(unusable=len(rows) - len(usable), keyless=len(usable) - len(records))
     unusable = (UnusableValue("?", row["file"], row["line"]) for row in rows if row["value"] == "?")
     counts.first_unusable = min(unusable, default=None)
@@ -110,10 +128,12 @@ def count_by_definition(rows, rules, limit):
         if own := sorted((one[1:] for one in found if one[0] == kind), key=lambda p: (p[0]["file"], p[0]["line"])):
             counts.findings[kind] = len(own)
             counts.keys[kind] = sorted({row["key"] for row, _ in own} - {None})[:limit]
-            for row, other in own[:limit]:
+            for index, (row, other) in enumerate(own[: rules.max_listed]):
                 fields = {name: row[name] for name in ("consumer", "stream", "key", "value", "file", "line")}
                 fields |= {f"other_{name}": other[name] for name in ("value", "file", "line")}
-                counts.examples.append(SequenceFinding(kind, **fields))
+                counts.listed.append(SequenceFinding(kind, **fields))
+                if index < limit:
+                    counts.examples.append(counts.listed[-1])
     return counts
 
 
@@ -138,7 +158,7 @@ def test_the_monitor_of_a_growing_log_has_the_counts_of_the_oracle():
         if expected.records:
             monitor.finish()
         monitor.counts.examples.sort(key=expected.examples.index)
-        assert monitor.counts == replace(expected, keys={}), seed
+        assert monitor.counts == replace(expected, keys={}, listed=[]), seed
 
 
 def check_on_spark(spark, rows, rules):

@@ -57,6 +57,7 @@ VALUES = {
     "--dependence": "0.5", "--send": "note", "--receive": "note", "--deliver": "note", "--other": "deliver",
     "--rounds": "2", "--possible": "asks.py:always", "--tlc-options": "-unknown", "--known": "replica-trace.json",
     "--key": "account", "--sequence": "offset", "--skew": "9", "--format": "NDJSON", "--field": "process=account",
+    "--encoding": "utf-16-le",
 }  # fmt: skip
 """The value with which an option is tried, where the one that its type suggests would not do."""
 

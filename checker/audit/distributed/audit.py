@@ -17,9 +17,9 @@ from ..order.analysis import Analysis
 from ..order.execution_analysis import MAX_EXAMPLES, name_verdict, report_case_variants, report_undecided_reading
 from ..order.handler_analysis import NONE_COMPARED, compares_nothing
 from ..output.diagrams import Diagram, draw_diagrams
-from ..output.documents import MAX_VIOLATIONS, SHOWN_VIOLATIONS, DocumentBuilder, add_uncertain_keys
+from ..output.documents import SHOWN_VIOLATIONS, DocumentBuilder, add_uncertain_keys
 from ..replay.costs import ALGORITHMS
-from ..tables import shorten
+from ..tables import MAX_VIOLATIONS, shorten
 from . import partitioning
 from .checks import Checker
 from .datasets import Block, CannotPartition, Dataset, PartitionsTooLarge, add_up, drop_empty_columns
@@ -176,7 +176,7 @@ class _Audit:
         self.fields |= {name: messages.sizes[name] for name in ("messages", "copies", "undelivered")}
         self.fields |= {
             "processes": len(messages.facts.directory.execution.processes),
-            "violations": self.violations[:SHOWN_VIOLATIONS],
+            "violations": [row for row in self.violations[:SHOWN_VIOLATIONS] if row["kind"] == "early"],
             "delays": findings.merge_delays(),
             "why_no_pairs": findings.find_cause(),
             "not_compared": {cause: count for cause, count in not_compared.items() if count},

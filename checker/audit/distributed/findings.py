@@ -1,9 +1,8 @@
 """Describe the findings of each partition, and merge them into the fields of the execution's document.
 
-Each task runs `check_partition`. Its report to the driver has counts and a few examples. Its long lists,
-"violations" and the keys of each kind of finding, are streams instead, which shrink on their way. On the driver,
-`Findings` adds up the counts, and cuts each list to its first entries in the order of the log, that is by their log
-rank.
+Each task runs `check_partition`. Its report to the driver has counts and a few examples. Its long lists, "violations",
+"races" and the keys of each kind of finding, are streams instead, which shrink on their way. On the driver, `Findings`
+adds up the counts, and cuts each list to its first entries in the order of the log, that is by their log rank.
 """
 
 from __future__ import annotations
@@ -102,8 +101,10 @@ def check_partition(handlers: PartitionHandlers, listing: Listing, partition: in
     record_early_copies(analysis)
     check, builder = analysis.check, DocumentBuilder(analysis, listing.files)
     pairs_by_kind = dict(zip(KINDS, (check.early, join_pairs(check.races), check.undecided), strict=True))
-    violations = pa.Table.from_pylist(builder.violation_rows(listing.violations), pa.schema(VIOLATION_COLUMNS))
-    lists = {"violations": set_columns(violations, rank=handlers.rank[check.early.event[: listing.violations]])}
+    lists = {
+        "violations": _rank_rows(builder.violation_rows(listing.violations), handlers.rank[check.early.event]),
+        "races": _rank_rows(builder.race_rows(listing.violations), handlers.rank[np.sort(check.races.event)]),
+    }
     if per_key:
         lists |= {kind: _list_keys(handlers, pairs.event) for kind, pairs in pairs_by_kind.items()}
     elif len(handlers.key_names):
@@ -139,6 +140,10 @@ def check_partition(handlers: PartitionHandlers, listing: Listing, partition: in
         "cause": find_cause_in(handlers, check, handlers.causality, by_clocks=False) if compares_nothing else None,
     }
     yield build_report(partition, report | {"scope": handlers.scope.as_json(listing.partitions)})
+
+
+def _rank_rows(violations: list[dict[str, Any]], ranks: Array) -> pa.Table:
+    return set_columns(pa.Table.from_pylist(violations, pa.schema(VIOLATION_COLUMNS)), rank=ranks[: len(violations)])
 
 
 def _hash_places(handlers: PartitionHandlers, events: Array) -> int:
@@ -243,8 +248,8 @@ class Findings:
         return code
 
     def fetch_lists(self) -> tuple[list[dict[str, Any]], dict[str, list[str]]]:
-        """Return the first violations, and the keys of each kind of finding."""
-        streams = ["violations", *KINDS] if self.is_violated else ["undecided"]
+        """Return the first early deliveries followed by the first races, and the keys of each kind of finding."""
+        streams = ["violations", "races", *KINDS] if self.is_violated else ["undecided"]
         lists = self.checked.results.select(*streams)
         partitions = 2 * self.listing.partitions  # one set for the frequent keys, and one for the others
         # If the lists are too long for the driver, a tree of tasks merges and cuts them first.
@@ -255,7 +260,8 @@ class Findings:
         fetched = merge_blocks(lists.collect()) if self.counts["listed"] else {}
         shortened = _shorten_lists(self.listing.violations, 0, fetched)
         rows = {name: table.drop_columns("rank").to_pylist() for name, _, table in shortened}
-        return rows.get("violations", []), {kind: [row["key"] for row in rows.get(kind, ())] for kind in KINDS}
+        violations = rows.get("violations", []) + rows.get("races", [])
+        return violations, {kind: [row["key"] for row in rows.get(kind, ())] for kind in KINDS}
 
     def compare_with_key(self, by_key: Agreed) -> dict[str, int]:
         """Return the field `within_key`, given the check of the field that looks like a key."""

@@ -11,9 +11,7 @@ Both remember only about the last `window` messages, so the memory is bounded.
 
 from __future__ import annotations
 
-import codecs
 import io
-import json
 import os
 import re
 import sys
@@ -29,8 +27,8 @@ from typing import NamedTuple
 
 import pyarrow as pa
 
+from precede.checker.support.decoding import create_decoder
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from precede.checker.support.files import CP1252_FALLBACK
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, append_restrictions
 from ..execution import has_values
@@ -48,15 +46,18 @@ from ..output.report import (
 from ..process_readings import join_processes
 from ..readers import detection
 from ..readers.detection import SAMPLE_LINES, SHIVIZ, SPANS, LogFormat, ReadOptions
-from ..readers.encodings import Line, LineBuffer, is_compressed, split_block
+from ..readers.encodings import UNDECODED, Line, LineBuffer, is_compressed, split_block
 from ..readers.exclusions import list_unread_options
 from ..readers.fields import STANDARD_LAYOUT, unknown_field_error
+from ..readers.journal_entries import restore_message
 from ..readers.parquet_logs import PARQUET_MAGIC
-from ..readers.read_stats import ONE_PROCESS_HINT, LogSurvey, ReadStats, mixes_zones, suggest_sequence
+from ..readers.read_stats import ONE_PROCESS_HINT, LineTally, LogSurvey, ReadStats, mixes_zones, suggest_sequence
 from ..readers.records import Entry, Skipped, build_events_table, pass_over, skip_line
+from ..readers.regex_process import mark_undecoded, read_groups
 from ..readers.shiviz import groups_to_record
 from ..readers.sources import Log
-from ..readers.span_files import parse_span_line
+from ..readers.span_files import has_undecoded_fields, parse_span_line
+from ..readers.span_tables import list_column_attributes
 from ..readings import ONE_CLOCK, Choice, Restate, format_readings
 from ..tables import shorten
 from .monitor import Finding
@@ -134,7 +135,7 @@ def follow(
     """
     follower = _Follower(name, options, window, emit, rules or OrderRules())
     try:
-        for lines in decode_lines(chunks, name):
+        for lines in decode_lines(chunks, name, options.encoding):
             follower.feed(lines)
     except KeyboardInterrupt:
         follower.analyse_window(follower.line)
@@ -151,8 +152,8 @@ def follow(
     return verdict
 
 
-def decode_lines(chunks: Iterable[bytes], name: str) -> Iterator[list[Line]]:
-    """Yield the lines that each chunk completes. The first four bytes tell the encoding."""
+def decode_lines(chunks: Iterable[bytes], name: str, encoding: str) -> Iterator[list[Line]]:
+    """Yield the lines that each chunk completes. The first four bytes may be a byte-order mark."""
     buffer, decoder, head = LineBuffer(), None, b""
     for chunk in chunks:
         if decoder is None:
@@ -161,10 +162,10 @@ def decode_lines(chunks: Iterable[bytes], name: str) -> Iterator[list[Line]]:
                 continue
             if is_compressed(head) or head.startswith(PARQUET_MAGIC):
                 raise UsageError(f"{name}: --follow reads lines of text; audit compressed and Parquet files without it")
-            characters = codecs.getincrementaldecoder(json.detect_encoding(head))(CP1252_FALLBACK)
-            decoder = io.IncrementalNewlineDecoder(characters, translate=True)
+            decoder = create_decoder(head, encoding)
         yield list(split_block(*buffer.add(decoder.decode(chunk))))
-    yield [line for block in buffer.finish() for line in split_block(*block)]
+    rest = decoder.decode(b"", final=True) if decoder else ""
+    yield [line for block in (buffer.add(rest), *buffer.finish()) for line in split_block(*block)]
 
 
 def parse_lines(form: LogFormat, lines: Iterable[Line]) -> Iterator[Entry]:
@@ -175,10 +176,14 @@ def parse_lines(form: LogFormat, lines: Iterable[Line]) -> Iterator[Entry]:
     expression, _ = form.parser
     # `skip_line` reports an unmatched line with a verb as a problem; `pass_over` does not.
     skip = pass_over if form.layout.has_sequence and "(?P<kind>" not in expression else skip_line
-    for number, line in lines:
+    for number, written in lines:
+        line = restore_message(written, form.layout.words.encoding)
         match = re.search(expression, line, re.ASCII) if len(line) <= MAX_MATCHED_LENGTH else None
         context = line if form.layout.has_sequence else ""
-        yield number, groups_to_record(match.groupdict(), context) if match else skip(line, form.layout.words)
+        if match:
+            yield number, groups_to_record(read_groups(match), context)
+        else:
+            yield number, skip(mark_undecoded(line[:MAX_MATCHED_LENGTH], expression), form.layout.words)
 
 
 def add_parser_shape(form: LogFormat, sample: list[Line], lines: list[Line], options: ReadOptions) -> LogFormat:
@@ -306,10 +311,13 @@ class _Follower:
         self.form = LogFormat(SPANS)
         self.stats.log = replace(self.stats.log, form=self.form)
         self._open_window()
+        used = list_column_attributes(self.options.fields)
         for number, line in self.pending:
             spans = parse_span_line(line)
             if isinstance(spans, Skipped):
                 self.output.add_problem(number, f"{spans.reason}; --follow needs one export on each line")
+            elif any(has_undecoded_fields(span, used) for span in spans):
+                self.stats.damage.setdefault(UNDECODED, LineTally()).add([number])
             else:
                 self.latest.add_spans(number, spans)
         self.pending = []
@@ -449,6 +457,9 @@ class _Follower:
 
     def report_verdict(self, reasons: list[str]) -> Verdict:
         """Emit the final line, with these reasons for incomplete and all others, and return the verdict."""
+        if self.stats.has_undecoded_fields:
+            self.emit(f"incomplete: {next(self.stats.list_incomplete_reasons())}")
+            return Verdict.INCOMPLETE
         reasons = [*reasons, *self._find_incomplete_reasons()]
         assumed = self.list_assumptions()
         deliveries = counted(self.deliveries, "delivery", "deliveries")

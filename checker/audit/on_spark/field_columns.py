@@ -19,6 +19,7 @@ from pyspark.sql import Column, DataFrame
 from pyspark.sql import functions as F
 from pyspark.sql.types import StructType
 
+from precede.checker.support.decoding import UTF8
 from ..readers import parquet_logs
 from ..readers.csv_tables import CsvHeader
 from ..readers.detection import CSV, NDJSON, PARQUET
@@ -76,6 +77,8 @@ def _read_stored_fields(context: Context, logs: Sequence[Log], names: Sequence[s
         schemas = {_select_schema(log, names) for log in logs}
         rows = spark_readers.read_rows(context.spark, logs, schemas.pop()) if len(schemas) == 1 else None
         return None if rows is None else _read_table(rows, names)
+    if first.encoding != UTF8:  # Spark's functions know no other
+        return None
     lines = spark_readers.read_lines(context.spark, logs).where("value != ''")
     lines = lines.where(lines["value"].startswith("{") | ~lines["value"].rlike(rf"^(?:{STATUS_LINE.pattern})\z"))
     return _read_csv(lines, first.form.header, names) if first.form.header else _read_json(lines, names)

@@ -21,8 +21,8 @@ import pyarrow as pa
 from pyspark.sql import DataFrame, SparkSession
 from pyspark.sql import functions as F
 
+from precede.checker.support.decoding import KEEP_BYTES
 from precede.checker.support.errors import EnvironmentProblem
-from precede.checker.support.files import CP1252_FALLBACK
 from ..arrays import take_batches
 from ..distributed.datasets import Block, Dataset, Mapper, concatenate, drop_empty_columns, set_columns
 from ..readers import csv_tables, ndjson, parquet_logs
@@ -228,7 +228,7 @@ def _use_spark_readers(
     for is_csv, group in texts.items():
         lines = spark_readers.read_lines(spark, group)
         # Spark reads line by line, so it cannot take a quoted cell of CSV or a container's line that goes on.
-        may_go_on = is_csv or any(is_container_log(log.path) for log in group)
+        may_go_on = is_csv or any(is_container_log(log.path, log.encoding) for log in group)
         if not may_go_on or is_empty(lines.where(F.col("value").rlike(splits.OPEN_CELL if is_csv else POSSIBLE_PART))):
             yield group, _parse_lines(lines.withColumn("value", F.col("value").cast("binary")), group, parser, encode)
 
@@ -242,7 +242,7 @@ def _parse_rows(rows: DataFrame, logs: Sequence[Log], parser: Parser, encode: En
 
 def _parse_lines(lines: DataFrame, logs: Sequence[Log], parser: Parser, encode: Encoder) -> DataFrame:
     def parse(log: Log, run: pa.Table) -> Parsed:
-        block = b"\n".join([*run["value"].to_pylist(), b""]).decode(errors=CP1252_FALLBACK)
+        block = b"\n".join([*run["value"].to_pylist(), b""]).decode(log.encoding, KEEP_BYTES)
         return parser.parse_text(log, [(run[LINE][0].as_py(), block)])
 
     return _parse_runs(lines, logs, parse, encode)

@@ -15,7 +15,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
-from functools import cached_property, reduce
+from functools import cached_property, partial, reduce
 from typing import Any, NamedTuple
 
 from pyspark.sql import Column, DataFrame, SparkSession, Window
@@ -56,6 +56,7 @@ class Records(NamedTuple):
 def check_records(records: Records, rules: SequenceRules, caches: Caches) -> SequenceCounts:
     """Check all records. Raises UsageError if gaps cannot be sought."""
     counts = SequenceCounts(records.compared, left_out=records.left_out, first_unusable=records.first_unusable)
+    rules = rules.adapt_to_export(partial(_measure_fall, records.frame))
     # Without an order of the rows, equal times are taken in the most favourable order, and reported.
     by_time = ["time"] if rules.has_row_order else ["time", "position"]
     if rules.merges:
@@ -69,6 +70,13 @@ def check_records(records: Records, rules: SequenceRules, caches: Caches) -> Seq
     with _limit_task_sizes(records.frame.sparkSession, size) if size > RECORDS_PER_SORT else nullcontext():
         run_query(counts, usable, compared, records.summary, rules)
     return counts
+
+
+def _measure_fall(frame: DataFrame, group: Sequence[str]) -> int:
+    """See `SequenceRules.adapt_to_export`."""
+    fall = F.signum(F.min_by("time", "line") - F.max_by("time", "line")).alias("fall")
+    [total] = collect_rows(frame.groupBy("file", *group).agg(fall).agg(F.sum("fall").alias("fall")))
+    return int(total["fall"] or 0)
 
 
 @contextmanager

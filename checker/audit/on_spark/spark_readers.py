@@ -55,10 +55,10 @@ def _is_readable(log: Log) -> bool:
     if not can_cut_at_lines(log):
         return False
     if not path.name.lower().endswith(encodings.COMPRESSION_SUFFIXES):  # Spark goes by the name alone
-        return encodings.is_splittable(log.path)
+        return encodings.is_splittable(log.path, log.encoding)
     with log.path.open("rb") as file:
         is_gzip = path.suffix == ".gz" and file.peek(2).startswith(encodings.GZIP_MAGIC)
-        return is_gzip and encodings.is_utf8(gzip.GzipFile(fileobj=file).peek(64))
+        return is_gzip and encodings.has_separate_lines(gzip.GzipFile(fileobj=file).peek(64), log.encoding)
 
 
 def _absolute_path(log: Log) -> PurePath:

@@ -6,7 +6,6 @@ only UTF-8, reject some Parquet types, and reach an object store only with its J
 
 from __future__ import annotations
 
-import codecs
 import io
 import re
 from collections.abc import Iterable, Iterator
@@ -17,8 +16,8 @@ import numpy as np
 
 from precede.checker.spark.remote_files import LogPath
 from precede.checker.spark.same_files import FileDigest, digest_file
+from precede.checker.support.decoding import UTF8, create_decoder
 from precede.checker.support.errors import EnvironmentProblem
-from precede.checker.support.files import CP1252_FALLBACK
 from ..readers import encodings, parquet_logs
 from ..readers.detection import CLOCKS, CSV
 from ..readers.encodings import Line
@@ -65,7 +64,7 @@ def split_table(log: Log) -> list[Split]:
 
 def split_text(log: Log) -> list[Split]:
     """Return the splits of a log of lines. Raises OSError."""
-    if not encodings.is_splittable(log.path) or _joins_lines(log):
+    if not encodings.is_splittable(log.path, log.encoding) or _joins_lines(log):
         return [take_whole(log, LINES)]
     extents = [range(start, end) for start, end in pairwise(_split_offsets(log.path))]
     digest = digest_file(log.path)
@@ -119,7 +118,7 @@ def count_lines(split: Split) -> LineCount:
             lines += data.count(b"\r") - data.count(b"\r\n")
         lines -= last + data[:1] == b"\r\n"  # one line end in two pieces
         has_quotes, last = has_quotes or b'"' in data, data[-1:]
-    if encodings.is_container_log(split.source):
+    if encodings.is_container_log(split.source, split.log.encoding):
         return LineCount(lines, _ends_within_a_line(split))
     has_quoted_cells = split.log.format == CSV and has_quotes
     return LineCount(lines, has_quoted_cells and any(re.search(OPEN_CELL, block) for _, block in read_blocks(split)))
@@ -147,13 +146,13 @@ def number_lines(splits: list[Split], counts: Iterable[LineCount]) -> list[Split
 def read_blocks(split: Split) -> Iterator[Line]:
     """Yield a split of text in blocks of whole lines, each with the number of its first line."""
     if split.extent is None:
-        return encodings.read_blocks(split.source)
+        return encodings.read_blocks(split.source, split.log.encoding)
     return encodings.cut_into_blocks(_decode(split), split.first_line)
 
 
 def _decode(split: Split) -> Iterator[str]:
     """Yield the text of a split in pieces, with line feeds as line ends."""
-    decoder = io.IncrementalNewlineDecoder(codecs.getincrementaldecoder("utf-8-sig")(CP1252_FALLBACK), translate=True)
+    decoder = create_decoder(b"", "utf-8-sig" if split.log.encoding == UTF8 else split.log.encoding)
     yield from map(decoder.decode, _read_bytes(split))
     if rest := decoder.decode(b"", final=True):
         yield rest

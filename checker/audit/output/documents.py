@@ -15,13 +15,13 @@ import numpy as np
 
 from ..execution import Array, Execution
 from ..handlers.findings import describe_groups, list_keys
-from ..handlers.handler_order import OrderCheck, join_pairs
+from ..handlers.handler_order import OrderCheck, Pairs, join_pairs
 from ..matching.span_readings import count_uncertain_spans
 from ..order.analysis import Analysis
 from ..order.causal_chains import ViolatingPair
 from ..order.crowns import Crown
 from ..replay.costs import TOO_LARGE_NOTE, compute_costs
-from ..tables import shorten
+from ..tables import MAX_VIOLATIONS, VIOLATION_COLUMNS, shorten
 
 
 class Delays(NamedTuple):
@@ -60,8 +60,7 @@ def summarise_delays(analysis: Analysis, delays: Delays) -> dict[str, Any]:
 
 FROM_IDS, FROM_CLOCKS = "ids", "vector clocks"
 """The values of the JSON field `messages_from`, which says how deliveries were matched with their sends."""
-MAX_VIOLATIONS = 100_000  # in the stored table, for one execution
-SHOWN_VIOLATIONS = 100  # in its document
+SHOWN_VIOLATIONS = 100  # in the document of an execution
 NOTHING_COMPARED: dict[str, Any] = {
     "ordered_pairs": 0, "not_compared": {}, "compares_clocks": False,
     "uncertain_spans": 0, "races": 0, "groups": [], "keys": None,
@@ -175,30 +174,42 @@ class DocumentBuilder:
         }
 
     def violation_rows(self, limit: int = MAX_VIOLATIONS) -> list[dict[str, Any]]:
-        """Return at most `limit` rows of the `VIOLATIONS` table, without the execution's name."""
-        execution, paired = self.analysis.execution, self.analysis.paired
-        if execution is None or paired is None:
-            return []
+        """Return at most `limit` early deliveries as rows of `VIOLATIONS`, without the execution's name."""
+        rows = self._describe_violations("early", self.analysis.check.early, min(limit, len(self.analysis.early)))
         against_fifo = set(self.analysis.early_fifo.tolist())
-        pairs = self.analysis.check.early
-        arrays = (self.analysis.early, pairs.event, pairs.other, self.delays.events, self.delays.time)
-        columns = [array[:limit].tolist() for array in arrays]
-        rows = []
+        columns = (array[:limit].tolist() for array in (self.analysis.early, *self.delays))
+        for row, copy, events, time in zip(rows, *columns, strict=False):
+            row["fifo"] = copy in against_fifo
+            row["held_events"] = None if row["late_line"] is None else events
+            row["held_time"] = time if isfinite(time) else None
+        return rows
+
+    def race_rows(self, limit: int = MAX_VIOLATIONS) -> list[dict[str, Any]]:
+        """Like `violation_rows`, for the handlers that overlap."""
+        races = self.analysis.check.races
+        return self._describe_violations("race", races.select(np.argsort(races.event, kind="stable")), limit)
+
+    def _describe_violations(self, kind: str, pairs: Pairs, limit: int) -> list[dict[str, Any]]:
+        execution, handlers = self.analysis.execution, self.analysis.handlers
+        if execution is None:
+            return []
+        rows, columns = [], dict.fromkeys(column.name for column in VIOLATION_COLUMNS)
         # `here` is the event of the early delivery, and `until` that of the delivery for which it should have waited.
-        for copy, here, until, events, time in zip(*columns, strict=False):
+        for here, until in zip(pairs.event[:limit].tolist(), pairs.other[:limit].tolist(), strict=True):
             has_late = until >= 0  # otherwise the awaited message is never delivered
+            key = handlers.key_of_message[execution.message[here]] if handlers else -1
             row = {
-                "early": execution.message_name(int(paired.message_of[copy])),
-                "process": execution.process_name(int(paired.to[copy])),
+                "kind": kind,
+                "key": handlers.key_names[key].as_py() if handlers and key >= 0 else None,
+                "early": execution.message_name(int(execution.message[here])),
+                "process": execution.process_name(int(execution.process[here])),
                 "early_file": self.files[int(execution.file[here])],
                 "early_line": int(execution.line[here]),
                 "late": execution.message_name(int(execution.message[until])) if has_late else None,
+                "late_file": self.files[int(execution.file[until])] if has_late else None,
                 "late_line": int(execution.line[until]) if has_late else None,
-                "fifo": copy in against_fifo,
-                "held_events": events if has_late else None,
-                "held_time": time if isfinite(time) else None,
             }
-            rows.append(row)
+            rows.append(columns | row)
         return rows
 
     def _describe_event(self, event: int) -> dict[str, Any] | None:

@@ -296,7 +296,7 @@ def _report_lines(result: AuditOutcome, verbose: bool) -> Iterator[Text]:
     label = "also" if result.verdict == Verdict.INCOMPLETE else "not fully checked"  # only the headline has a verdict
     for reason in list_further_reasons(result)[:MAX_SHOWN]:
         yield Text(printable(f"{label}: {reason}"), style="yellow")
-    yield from map(Text, format_readings(result.readings))
+    yield from map(Text, format_readings(result.readings, format_headline(result)))
     headline_has_command = result.verdict != Verdict.VIOLATED and _find_key_finding(result) is not None
     if result.key_field and not headline_has_command:
         yield Text(f"if only messages with the same key must be in order: {format_key_command(result)}")

@@ -5,7 +5,8 @@ parts/part-000000.parquet  a batch of finished executions (`tables.PARTS`), writ
 executions.parquet, problems.parquet, violations.parquet, summary.json, diagrams/*.{svg,json}, shiviz/*.log
 
 If an audit is interrupted, the same command skips the executions that the parts already have. The files of the last
-line are derived from the parts at the end. The folder may be local or on HDFS.
+line are derived from the parts at the end. The folder may be local or on HDFS. With --sequence, it has only
+audit.json, violations.parquet and summary.json.
 
 Parts of another origin, and those of a finished audit with the user's model, are not used. The new audit then runs in a
 folder of its own, and replaces the earlier one at its end.
@@ -16,7 +17,7 @@ from __future__ import annotations
 import hashlib
 import json
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
@@ -30,12 +31,13 @@ from precede.checker.spark.replacement import NEXT_FOLDER, RESTART_NOTE, replace
 from precede.checker.spark.storage import StoragePath, list_entries, require_own_files, write_text
 from precede.checker.support import output_kinds
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from ..tables import EXECUTIONS, PARTS, PROBLEMS, VIOLATIONS
+from ..tables import EXECUTIONS, MAX_VIOLATIONS, PARTS, PROBLEMS, VIOLATIONS
 from .stored_inputs import explain_other_origin, find_other_input
 
 INPUTS_FILE = "audit.json"
 SUMMARY_FILE = "summary.json"
-TABLE_FILES = ("executions.parquet", "problems.parquet", "violations.parquet")
+VIOLATIONS_FILE = "violations.parquet"
+TABLE_FILES = ("executions.parquet", "problems.parquet", VIOLATIONS_FILE)
 MAX_FILES = 1000
 """The most diagrams, and the most ShiViz logs, to write as separate files. The parts contain all of them."""
 SUMMARY_FIELDS = ("verdict", "processes", "events", "messages", "copies", "undelivered", "early_deliveries")
@@ -52,7 +54,7 @@ class AuditStore:
         self.user_files = user_files or UserFiles()
         self.notes: list[str] = []  # why unfinished work was not resumed
         try:
-            self._require_same_audit()
+            _require_same_audit(folder, inputs, self.user_files.has_code)
             if (folder / INPUTS_FILE).is_file() and not self._try_to_resume():
                 self.folder = folder / NEXT_FOLDER
             if self.folder == folder or not self._try_to_resume():
@@ -65,25 +67,6 @@ class AuditStore:
         except OSError as error:
             raise EnvironmentProblem(f"--out {folder}: {error.strerror}") from None
         self._write_inputs()
-
-    def _require_same_audit(self) -> None:
-        if self.out.exists() and not self.out.is_dir():
-            raise UsageError(f"--out {self.out}: not a folder")
-        require_own_files(self.out, {INPUTS_FILE: output_kinds.AUDIT, SUMMARY_FILE: output_kinds.RESULT})
-        if (self.out / INPUTS_FILE).is_file():
-            stored = _read_inputs(self.out)
-            was_built_in = "origin" in stored and not stored.get("user_code")
-            may_be_edited = self.user_files.has_code and "model" in stored and not was_built_in
-            # The digest of an earlier release cannot tell which model it was, so that audit is computed again.
-            may_be_same = self.inputs.get("model") and is_old_digest(stored.get("model"))
-            if may_be_edited or may_be_same:
-                stored["model"] = self.inputs["model"]
-            if difference := find_other_input(stored, self.inputs):
-                raise UsageError(
-                    f"--out {self.out}: holds an audit of other logs or settings ({difference}); name another folder"
-                )
-        elif self.out.exists() and any(self.out.iterdir()):
-            raise UsageError(f"--out {self.out}: not empty, and not an audit; name another folder")
 
     def _try_to_resume(self) -> bool:
         """Return whether the parts in `folder` can be used. If so, take over their record of the user's files."""
@@ -127,7 +110,7 @@ class AuditStore:
         try:
             with (
                 _parquet_writer(self.folder / "problems.parquet", PROBLEMS) as add_problems,
-                _parquet_writer(self.folder / "violations.parquet", VIOLATIONS) as add_violations,
+                _parquet_writer(self.folder / VIOLATIONS_FILE, VIOLATIONS) as add_violations,
             ):
                 for row in self.read_rows():
                     name = row["execution"]
@@ -148,6 +131,55 @@ class AuditStore:
                 replace_result(self.out, ["parts", "diagrams", "shiviz", *TABLE_FILES, SUMMARY_FILE], INPUTS_FILE)
         except OSError as error:
             raise EnvironmentProblem(f"--out {self.out}: {error.strerror}") from None
+
+
+class SequenceStore:
+    """The output folder of an audit with --sequence. It gets its files at the end, so there is nothing to resume."""
+
+    def __init__(self, folder: StoragePath) -> None:
+        self.folder = folder
+        self.inputs: dict[str, Any] = {}
+
+    def claim(self, inputs: dict[str, Any]) -> None:
+        """Create the folder. Raises UsageError if it holds something else, EnvironmentProblem if that fails."""
+        self.inputs = inputs
+        try:
+            _require_same_audit(self.folder, inputs, has_user_code=False)
+            self.folder.mkdir(parents=True, exist_ok=True)
+        except OSError as error:
+            raise EnvironmentProblem(f"--out {self.folder}: {error.strerror}") from None
+
+    def finish(self, summary: dict[str, Any], violations: pa.Table) -> None:
+        """Write the files, each atomically. Raises EnvironmentProblem."""
+        write_text(self.folder / INPUTS_FILE, json.dumps(self.inputs, indent=2) + "\n")
+        _write_parquet(violations, self.folder / VIOLATIONS_FILE)
+        write_text(self.folder / SUMMARY_FILE, json.dumps(summary, indent=2) + "\n")
+
+
+def _require_same_audit(out: StoragePath, inputs: dict[str, Any], has_user_code: bool) -> None:
+    if out.exists() and not out.is_dir():
+        raise UsageError(f"--out {out}: not a folder")
+    require_own_files(out, {INPUTS_FILE: output_kinds.AUDIT, SUMMARY_FILE: output_kinds.RESULT})
+    if (out / INPUTS_FILE).is_file():
+        stored = _read_inputs(out)
+        was_built_in = "origin" in stored and not stored.get("user_code")
+        may_be_edited = has_user_code and "model" in stored and not was_built_in
+        # The digest of an earlier release cannot tell which model it was, so that audit is computed again.
+        may_be_same = inputs.get("model") and is_old_digest(stored.get("model"))
+        if may_be_edited or may_be_same:
+            stored["model"] = inputs["model"]
+        if difference := find_other_input(stored, inputs):
+            raise UsageError(
+                f"--out {out}: holds an audit of other logs or settings ({difference}); name another folder"
+            )
+    elif out.exists() and any(out.iterdir()):
+        raise UsageError(f"--out {out}: not empty, and not an audit; name another folder")
+
+
+def note_unstored_violations(counts: Iterable[int]) -> list[str]:
+    """Return a note if some kind of violation has more than its table takes, given the number of each."""
+    is_cut = max(counts, default=0) > MAX_VIOLATIONS
+    return [f"{VIOLATIONS_FILE} has only the first {MAX_VIOLATIONS:,} violations of each kind"] if is_cut else []
 
 
 def _summarise(name: str, document: dict[str, Any]) -> dict[str, Any]:

@@ -7,7 +7,7 @@
   `exclusions` has the commands for these.
 - `ndjson`, `line_formats`, `sentences`, `csv_tables`, `console_records`, `json_documents`, `clock_lines`, `shiviz`
   and `text_lines` parse lines into dicts, which `records` converts to the table, and `conversions` column by column.
-  `parquet_logs` and `precede_traces` give tables directly.
+  `parquet_logs` and `precede_traces` give tables directly. `journal_entries` converts the fields of systemd's journal.
 - `fields` lists the meanings of fields. `field_sample` and `sequence_sample` infer them, with the modules named
   `*_fields`. `vocabulary`, `times` and `clock_parser` parse single values.
 - `spans` reads OpenTelemetry's traces, with the modules named `span_*`, `instrumentations` and `handler_ends`.

@@ -12,6 +12,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from precede.checker.support.decoding import KEPT_BYTE
 from .. import tables
 from ..arrays import drop_empty_texts, is_valid
 from ..execution import Array, dictionary_encode
@@ -127,6 +128,18 @@ def _is_trimmed_ascii(texts: pa.StringArray) -> bool:
     codes = np.frombuffer(data, np.uint8)
     outer = min(codes.take(starts).min(), codes.take(ends - 1).min())
     return bool(outer > ord(" ") and codes[offsets[0] : offsets[-1]].max() < 128)
+
+
+def find_kept_bytes(column: pa.ChunkedArray) -> Array:
+    """Return a mask of the strings, or lists of strings, with bytes that did not decode."""
+    mask = np.zeros(len(column), bool)
+    if column.type == STRING_LIST:
+        mask[pc.list_parent_indices(column).to_numpy()[find_kept_bytes(pc.list_flatten(column))]] = True
+    elif column.type == pa.string() and column.null_count < len(column):
+        mask |= np.asarray(pc.fill_null(pc.invert(pc.string_is_ascii(column)), False))
+        if mask.any():  # the search takes much longer than the test for ASCII
+            mask &= np.asarray(pc.fill_null(pc.match_substring_regex(column, KEPT_BYTE.pattern), False))
+    return mask
 
 
 def sort_json_keys(text: str) -> str:

@@ -20,6 +20,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from pyarrow import csv as arrow_csv
 
+from precede.checker.support.decoding import KEPT_BYTE
 from ..arrays import take_batches
 from .encodings import Line, split_block
 from .fields import FIELD_NAMES, FieldLayout, normalise_name
@@ -86,10 +87,10 @@ def find_header(lines: Sequence[Line], user_fields: Iterable[str], words: Vocabu
 def parse_header(line: str) -> CsvHeader | None:
     """Return the first line of a part file as its header; None unless it is only names. They need not be known."""
     separator = max(CSV_SEPARATORS.strip(" "), key=line.count)
-    if not line.replace("\t", "").isprintable():
+    if not KEPT_BYTE.sub("", line).replace("\t", "").isprintable():
         return None
     names = _split_row(line, separator)
-    is_header = names and all(re.fullmatch(r"(?!\d)[\w@][\w.()-]*", name) for name in names)
+    is_header = names and all(re.fullmatch(r"(?!\d)[\w@][\w.()-]*", KEPT_BYTE.sub("_", name)) for name in names)
     return CsvHeader(1, separator, _make_unique(names)) if is_header else None
 
 
@@ -111,7 +112,7 @@ def _is_event(cells: list[str], rows: list[list[str]], words: Vocabulary) -> boo
 def _may_be_header(names: list[str], known_count: int, separator: str, words: Vocabulary) -> bool:
     if separator == " ":  # prose has such words too, so all must be known
         return known_count == len(names) > 2
-    is_plain = all(name.isidentifier() or name in words.sought for name in names)
+    is_plain = all(KEPT_BYTE.sub("_", name).isidentifier() or name in words.sought for name in names)
     has_position = is_plain and any(normalise_name(name) in map(normalise_name, names) for name in words.sought[:1])
     return known_count > 1 or len(names) > 2 or has_position
 

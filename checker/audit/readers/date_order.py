@@ -45,7 +45,9 @@ def settle_date_order(logs: Sequence[Log], reading: ReadOptions, order: str | No
     settled = list(logs)
     for group in notations.values():
         # The times of a lone file sort nothing, and only confirm its lines. A guess does that better than no times.
-        date_order = _choose_order(group, reading, may_guess=len(logs) == 1 and order in (None, "lines"))
+        likelier, is_ambiguous = _choose_order(group, reading)
+        may_guess = len(logs) == 1 and order in (None, "lines")
+        date_order = likelier if may_guess or not is_ambiguous else None
         if date_order is None:
             message = f"{reading.name(group[0].path)}: {UNDECIDED}"
             if order == "lines":
@@ -56,7 +58,9 @@ def settle_date_order(logs: Sequence[Log], reading: ReadOptions, order: str | No
                 reading.doubts.append(f"{message}, or name the files from the oldest to the newest, with --order lines")
         for log in group:
             fields = log.form.layout.fields if date_order else {**log.form.layout.fields, "time": [], "end": []}
-            settled[log.number] = _change_layout(log, date_order=date_order, fields=fields)
+            settled[log.number] = _change_layout(
+                log, date_order=date_order, guesses_dates=is_ambiguous and may_guess, fields=fields
+            )
     return settled
 
 
@@ -64,7 +68,7 @@ def _show_time(log: Log) -> str:
     """Return a text that has the log's first time. The groups of --parser have no examples."""
     layout = log.form.layout
     if log.form.parser and layout.fields.get("time"):
-        return next(encodings.read_chunks(log.path, size=2**16), "")
+        return next(encodings.read_chunks(log.path, log.encoding, size=2**16), "")
     return next((to_string(layout.examples[name]) for name in layout.sampled_fields("time")), "")
 
 
@@ -72,8 +76,8 @@ def _change_layout(log: Log, **changes: Any) -> Log:
     return replace(log, form=replace(log.form, layout=replace(log.form.layout, **changes)))
 
 
-def _choose_order(logs: Sequence[Log], reading: ReadOptions, may_guess: bool) -> str | None:
-    """Return the one of `DATE_ORDERS` that fits better; None if both fit, and sort the times differently."""
+def _choose_order(logs: Sequence[Log], reading: ReadOptions) -> tuple[str, bool]:
+    """Return the one of `DATE_ORDERS` that fits better, and whether both fit and sort the times differently."""
     times: dict[str, list[list[float | None]]] = {order: [] for order in DATE_ORDERS}
     for texts in _read_time_texts(logs, reading):
         for order, files in times.items():
@@ -83,9 +87,7 @@ def _choose_order(logs: Sequence[Log], reading: ReadOptions, may_guess: bool) ->
     misfits = {order: measure_misfit(files) for order, files in times.items()}
     evidence = {misfit._replace(span=0) for misfit in misfits.values()}
     is_ambiguous = len(evidence) == 1 and len(set(map(_rank_times, times.values()))) > 1
-    if is_ambiguous and not may_guess:
-        return None
-    return min(DATE_ORDERS, key=misfits.__getitem__)
+    return min(DATE_ORDERS, key=misfits.__getitem__), is_ambiguous
 
 
 def _rank_times(files: Sequence[list[float | None]]) -> tuple[int, ...]:

@@ -12,11 +12,13 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import islice
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from precede.checker.spark.remote_files import LogPath
+from precede.checker.support.decoding import decode_text, has_kept_bytes
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from ..tables import MAX_TEXT_LENGTH, format_option, shorten
 from . import (
@@ -53,8 +55,8 @@ SPANS, PARQUET, SHIVIZ, TRACE, CONSOLE = "OpenTelemetry", "Parquet", "ShiViz", "
 TEXT = "text"
 LINE_READERS: dict[str, line_formats.LineReader] = {
     NDJSON: line_formats.parse_json_line,
-    CONSOLE: parse_console_line,
-    PAIRS: line_formats.parse_key_values,
+    CONSOLE: partial(line_formats.parse_unless_json, parse_console_line),
+    PAIRS: partial(line_formats.parse_unless_json, line_formats.parse_key_values),
     SENTENCES: parse_sentence_line,
 }
 """The parser of each format with one event on a line. A new row here is detected and read everywhere: in one process,
@@ -77,6 +79,10 @@ JEPSEN_ADVICE = (
     "a Jepsen history, which records the operations of clients and not messages between processes; check it with Elle "
     "(transactions), Knossos (linearizability) or, for queues, jepsen.tests.kafka"
 )
+
+
+class NoRecordsError(EnvironmentProblem):
+    """A file is plain text without any sign of a record. It may be no log at all."""
 
 
 @dataclass
@@ -112,6 +118,12 @@ class ReadOptions:
     """The process that the user has stated for each pattern of files (--process)."""
     unreadable: list[LogPath] = field(default_factory=list)
     """The files of `doubts` that could not be read."""
+    without_records: set[LogPath] = field(default_factory=set)  # those of them with a `NoRecordsError`
+
+    @property
+    def encoding(self) -> str:
+        """The codec of the logs that have no byte-order mark."""
+        return self.words.encoding
 
     def name(self, path: LogPath) -> str:
         """Return the name of a log in the report."""
@@ -178,7 +190,7 @@ def detect_format(path: LogPath, options: ReadOptions) -> LogFormat:
         return LogFormat(PARQUET, infer_nested_layout(records, options.fields, options.words))
     if precede_traces.is_trace(path):
         return LogFormat(TRACE)
-    head = encodings.read_head(path)
+    head = encodings.read_head(path, options.encoding)
     if not head.strip():
         raise EnvironmentProblem(f"{path}: {'begins with nothing but blank lines' if head else 'an empty file'}")
     skip = EMBEDDED_PARSER_LINES if shiviz.has_embedded_parser(head) else 0
@@ -198,7 +210,9 @@ def detect_format(path: LogPath, options: ReadOptions) -> LogFormat:
     if form is None and "{" in head:  # JSON or clocks may follow a preamble that is longer than the sample
         form = _detect_from_lines(path, options, skip, blocks=1, marker="{")
     if form is None:
-        raise EnvironmentProblem(_unknown_format_message(path, head, options))
+        if cause := _explain_unknown_format(path, head, options):
+            raise EnvironmentProblem(cause)
+        raise NoRecordsError(_describe_plain_text(path, head, options))
     return form
 
 
@@ -217,7 +231,7 @@ def _has_standard_parser(head: str) -> bool:
 def _detect_otlp_logs(path: LogPath, head: str, options: ReadOptions) -> LogFormat | None:
     """Return the format of an OpenTelemetry file that has no spans, but log records with events; else None."""
     may_be_logs = options.format is None and '"logRecords"' in head
-    if may_be_logs and not any('Spans"' in chunk for chunk in encodings.read_chunks(path)):
+    if may_be_logs and not any('Spans"' in chunk for chunk in encodings.read_chunks(path, options.encoding)):
         with suppress(EnvironmentProblem):
             form = _document_format(path, options)
             return None if form.layout.missing else form
@@ -228,7 +242,8 @@ def _detect_from_lines(
     path: LogPath, options: ReadOptions, skip: int, blocks: int, marker: str = ""
 ) -> LogFormat | None:
     """Detect a line format from those lines in a file's first `blocks` that contain `marker`."""
-    lines = (line for block in islice(encodings.read_blocks(path), blocks) for line in encodings.split_block(*block))
+    first_blocks = islice(encodings.read_blocks(path, options.encoding), blocks)
+    lines = (line for block in first_blocks for line in encodings.split_block(*block))
     sample = _sample_lines((number, line) for number, line in lines if number > skip and marker in line)
     form = detect_line_format(sample, options, str(path))
     return _add_last_records(replace(form, skip=skip), sample, path, options) if form else None
@@ -239,11 +254,12 @@ def _document_format(path: LogPath, options: ReadOptions) -> LogFormat:
         sample = [*values[:SAMPLE_LINES], *values[SAMPLE_LINES:][-SAMPLE_LINES // 4 :]]
         return _infer_entry_layout(((line, read_item(value, options.words)) for line, value in sample), options)
 
-    values = list(json_documents.read_json_values(path))
+    values = list(json_documents.read_json_values(path, options.encoding))
     is_otlp = any(isinstance(value, dict) and "resourceLogs" in value for _, value in values)
     if "sequence" in options.fields and not is_otlp and (layout := infer(values)).sought_in_lists:
         return LogFormat(JSON, layout)
-    return LogFormat(JSON, replace(infer(json_documents.list_events(path, values)), sought_in_lists={}))
+    events = json_documents.list_events(path, values, options.encoding)
+    return LogFormat(JSON, replace(infer(events), sought_in_lists={}))
 
 
 def has_spans(head: str, options: ReadOptions) -> bool:
@@ -269,11 +285,11 @@ def parser_format(parser: shiviz.Parser, options: ReadOptions, skip: int = 0) ->
 def _add_last_records(form: LogFormat, sample: list[Line], path: LogPath, options: ReadOptions) -> LogFormat:
     """Infer the layout from the end of a long log too: only deliveries may have a group or a status."""
     is_whole = len(sample) < SAMPLE_LINES // 2 and path.stat().st_size < MAX_SAMPLE_SIZE
-    if form.clock_layout or is_whole or not encodings.is_splittable(path):
+    if form.clock_layout or is_whole or not encodings.is_splittable(path, options.encoding):
         return form
     with path.open("rb") as file:
         file.seek(max(0, path.stat().st_size - TAIL_BYTES))
-        tail = file.read(TAIL_BYTES).decode(errors="replace").partition("\n")[2].replace("\r", "")
+        tail = decode_text(file.read(TAIL_BYTES).partition(b"\n")[2], options.encoding)
     last_number, _ = sample[-1]
     lines = [*sample, *encodings.split_block(last_number + 1, encodings.join_container_lines(tail))]
     layout = _infer_entry_layout(form.parse_lines(lines), options)
@@ -294,20 +310,23 @@ def _sample_lines(lines: Iterable[Line]) -> list[Line]:
     return sample
 
 
-def _unknown_format_message(path: LogPath, head: str, options: ReadOptions) -> str:
-    if re.search("[\0\ue000-\uf8ff]", head[:4096]):  # bytes that were taken for UTF-16 give private characters
-        return f"{path}: a binary file, but not Parquet; unpack an archive, and save a spreadsheet as CSV"
-    lines = (line for block in encodings.read_blocks(path) for line in encodings.split_block(*block))
-    number, line = next(lines, (1, ""))
+def _explain_unknown_format(path: LogPath, head: str, options: ReadOptions) -> str | None:
+    """Return why a file that may well have records fits no format; None if nothing suggests that it has any."""
+    if "\0" in head[:4096]:
+        advice = "save a spreadsheet as CSV, and for UTF-16 without a byte-order mark give --encoding utf-16-le"
+        return f"{path}: a binary file, but not Parquet; unpack an archive, {advice}"
+    number, line = next(encodings.read_lines(path, options.encoding), (1, ""))
     if line == encodings.TOO_LONG:
         return f"{path}:{number}: longer than the limit of {encodings.MAX_LINE_LENGTH // 2**20} MiB for a line"
+    if line == encodings.OTHER_ENCODING:
+        return f"{path}:{number}: {encodings.WRONG_ENCODING}"
     line = line[:MAX_SAMPLE_LINE_LENGTH]
+    if has_kept_bytes(line):
+        return f"{path}:{number}: bytes that do not decode, and no known format; {encodings.NAME_ENCODING}"
     if "\n" not in head.strip() and csv_tables.find_header([(number, line)], (), options.words):
         return f"{path}:{number}: a header without rows"
     if _lacks_header(head):
         return f"{path}: CSV without a header; put the names of the columns into its first line (in Spark: header=True)"
-    tried = options.format or 'JSON, CSV with a header, key=value, a vector clock with its host, or "a sends m1 to b"'
-    example = r"(?<host>\w+) (?<kind>\w+) (?<message>\w+)"
     if options.words.sought and not options.format:
         name = shorten(options.words.sought[0])
         if parser := _propose_parser(encodings.split_block(1, head[:MAX_SAMPLE_LINE_LENGTH]), options):
@@ -315,11 +334,20 @@ def _unknown_format_message(path: LogPath, head: str, options: ReadOptions) -> s
             return f"{path}: `{name}` occurs, but not in a notation or wording that precede knows; give {advice}"
         if "." in name and all(part in head for part in name.split(".")):
             return f"{path}: `{name}` is not in a notation that precede knows; give {_describe_parser(options)}"
+    return None
+
+
+def _describe_plain_text(path: LogPath, head: str, options: ReadOptions) -> str:
+    number, line = next(encodings.read_lines(path, options.encoding), (1, ""))
+    if options.words.sought and not options.format:
+        name = shorten(options.words.sought[0])
         return (
             f"{path}:{number}: neither `{shorten(line.expandtabs(1))}` nor the lines after it report a record with "
             f"`{name}` and a number; give --sequence the word before the number, --deliver the verb of such a line, "
             f"or {_describe_parser(options)}"
         )
+    tried = options.format or 'JSON, CSV with a header, key=value, a vector clock with its host, or "a sends m1 to b"'
+    example = r"(?<host>\w+) (?<kind>\w+) (?<message>\w+)"
     return (
         f"{path}:{number}: `{shorten(line.expandtabs(1))}` and the lines after it are not {tried}; "
         f"{_suggest_sequence(head, options)}describe an event with --parser, such as '{example}'"
@@ -428,7 +456,7 @@ def _detect_text(lines: Sequence[Line], options: ReadOptions, rival: _Fit | None
     if rival and not _explains_more(records, lines, rival):
         return None
     reasons = []
-    for at, reason in unread[:1]:
+    for at, reason in [one for one in unread if one[1] not in encodings.DAMAGE.values()][:1]:
         remedy = f"mend or remove such lines, or give {_describe_parser(options)}"
         reasons.append(f"in line {at:,}, {reason}; {remedy}")
     if not records:
@@ -524,6 +552,10 @@ def _measure_fit(form: LogFormat, lines: Sequence[Line], options: ReadOptions) -
         form = replace(form, layout=_infer_entry_layout(entries, options)) if records else form
     elif key := options.fields.get("key"):
         form = replace(form, layout=replace(form.layout, fields={**form.layout.fields, "key": [key]}))
+    if form.format in (CONSOLE, PAIRS):  # their readers take lines of JSON too, which speak only for NDJSON
+        bodies = ((number, line_formats.split_logger_prefix(line)[1]) for number, line in lines if "{" in line)
+        of_json = {number for number, body in bodies if line_formats.is_json_object(body)}
+        records = [(number, record) for number, record in records if number not in of_json]
     items = open_lists(records, form.layout)
     return _Fit(form, len(records), {number for number, one in items if isinstance(one, dict) and _is_event(one, form)})
 

@@ -1,9 +1,8 @@
-"""Decode a log into lines, however it was saved: compressed, byte-order marks, UTF-16, Windows-1252, any line ends."""
+"""Decode a log into lines, however it was saved: compressed, with a byte-order mark, with any line ends."""
 
 from __future__ import annotations
 
 import io
-import json
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
@@ -11,18 +10,28 @@ from itertools import islice
 from typing import Any
 
 from precede.checker.spark.remote_files import LogPath
+from precede.checker.support.decoding import KEEP_BYTES, KEPT_BYTE, choose_encoding
 from precede.checker.support.errors import EnvironmentProblem, PrecedeError
-from precede.checker.support.files import CP1252_FALLBACK
 from .container_lines import HEAD_LENGTH, PartJoiner, has_container_lines
 
 BLOCK_SIZE = 8 * 2**20
 MAX_LINE_LENGTH = 16 * 2**20
 TOO_LONG = "{(too long)"
 """The placeholder for a line of more than `MAX_LINE_LENGTH` characters."""
+NAME_ENCODING = "if the log is not in UTF-8, name its encoding, as in --encoding cp1252"
+WRONG_ENCODING = "UTF-8 was read as UTF-16, or the reverse; name the right one with --encoding"
+UNDECODED = f"a field has bytes that do not decode; {NAME_ENCODING}; else mend them"
+"""The reason for a line in which that is true of a field that the audit uses. It rules out every verdict."""
+UNDECODED_LINE = "{(not decoded)"
 OTHER_ENCODING = "{(in another encoding)"
+LONG_MESSAGE = "{(a message that is null)"
+SEVERAL_MESSAGES = "{(several messages)"
 DAMAGE = {
+    UNDECODED_LINE: UNDECODED,
     TOO_LONG: f"a line of more than {MAX_LINE_LENGTH // 2**20} MiB",
     OTHER_ENCODING: "the file has parts in both UTF-8 and UTF-16; convert them to one encoding",
+    LONG_MESSAGE: "`MESSAGE` is null, because it is long; export the log again with `journalctl --all`",
+    SEVERAL_MESSAGES: "`MESSAGE` has several values; put each into an entry of its own",
 }
 """The placeholders for lines that cannot be read, with the reasons."""
 _UTF16_AS_UTF8 = re.compile(r"(?:[ -~]\0){4}")
@@ -55,22 +64,24 @@ Line = tuple[int, str]
 """A line number (from 1) and the line's text."""
 
 
-def is_splittable(path: LogPath) -> bool:
-    """Return whether a file is uncompressed UTF-8 with line feeds, so that Spark's workers can read it in parts."""
+def is_splittable(path: LogPath, encoding: str) -> bool:
+    """Return whether a file is uncompressed and has line feeds, at which Spark's workers can cut it into parts."""
     with path.open("rb") as file:
         head = file.read(2**16)
     has_line_feeds = b"\n" in head or b"\r" not in head  # one export of spans may be longer than the head
-    return not is_compressed(head) and is_utf8(head) and has_line_feeds
+    return not is_compressed(head) and has_separate_lines(head, encoding) and has_line_feeds
 
 
-def is_container_log(path: LogPath) -> bool:
+def is_container_log(path: LogPath, encoding: str) -> bool:
     """Return whether a file may have lines in several parts (see `container_lines`). Raises EnvironmentProblem."""
-    return has_container_lines(next(read_chunks(path, size=HEAD_LENGTH), ""))
+    return has_container_lines(next(read_chunks(path, encoding, size=HEAD_LENGTH), ""))
 
 
-def is_utf8(head: bytes) -> bool:
-    """Return whether a text with these first bytes is read as UTF-8."""
-    return json.detect_encoding(head).startswith("utf-8")
+def has_separate_lines(head: bytes, encoding: str) -> bool:
+    """Return whether a text with these first bytes can be cut at each byte 10, and each part decoded by `encoding`."""
+    is_overruled = choose_encoding(head, encoding).removesuffix("-sig") != encoding
+    has_state = encoding.startswith("iso2022")
+    return not (is_overruled or has_state) and b"\n".decode(encoding, KEEP_BYTES) == "\n"
 
 
 def is_compressed(head: bytes) -> bool:
@@ -120,7 +131,7 @@ def unpack(file: io.BufferedReader, path: LogPath) -> Iterator[Any]:
         raise EnvironmentProblem(f"{path}: a damaged or truncated compressed file: {error}") from None
 
 
-def read_chunks(path: LogPath, max_stored: int | None = None, size: int | None = None) -> Iterator[str]:
+def read_chunks(path: LogPath, encoding: str, max_stored: int | None = None, size: int | None = None) -> Iterator[str]:
     """Yield a log's text in chunks of `size` or `BLOCK_SIZE` characters, with normalised line ends.
 
     With `max_stored`, stop after the chunk that passes so many bytes of the file. Raises EnvironmentProblem.
@@ -128,7 +139,7 @@ def read_chunks(path: LogPath, max_stored: int | None = None, size: int | None =
     with path.open("rb") as file, unpack(file, path) as source:
         if ARCHIVE.match(source.peek(512)):
             raise EnvironmentProblem(f"{path}: an archive; unpack it, or if it is a spreadsheet, save it as CSV")
-        text = io.TextIOWrapper(source, json.detect_encoding(source.peek(64)), CP1252_FALLBACK)
+        text = io.TextIOWrapper(source, choose_encoding(source.peek(4), encoding), KEEP_BYTES)
         length = 0
         while piece := text.read(size or BLOCK_SIZE):
             length += len(piece)
@@ -139,20 +150,20 @@ def read_chunks(path: LogPath, max_stored: int | None = None, size: int | None =
                 return
 
 
-def read_head(path: LogPath) -> str:
+def read_head(path: LogPath, encoding: str) -> str:
     """Return the first chunk of a log. Of a compressed one read a few more, to reject a decompression bomb early."""
     with path.open("rb") as file:
         is_packed = is_compressed(file.read(16))
     count = 10 if is_packed else 1
     harmless = count * BLOCK_SIZE // MAX_GZIP_RATIO  # from so many stored bytes on, these chunks cannot be too many
-    chunks = list(islice(read_chunks(path, harmless), count))
+    chunks = list(islice(read_chunks(path, encoding, harmless), count))
     return chunks[0] if chunks else ""
 
 
-def read_whole_text(path: LogPath) -> str:
+def read_whole_text(path: LogPath, encoding: str) -> str:
     """Return the whole text of a log. Raises EnvironmentProblem beyond `MAX_TEXT_SIZE`."""
     pieces = []
-    for piece in read_chunks(path):
+    for piece in read_chunks(path, encoding):
         pieces.append(piece)
         if max(len(pieces) * BLOCK_SIZE, path.stat().st_size) > MAX_TEXT_SIZE:
             limit = f"{MAX_TEXT_SIZE // 2**20} MiB, the limit for a log that is read whole"
@@ -206,9 +217,14 @@ class LineBuffer:
         return [self.add("\n"), *self.list_unfinished()]
 
 
-def read_blocks(path: LogPath) -> Iterator[Line]:
+def read_blocks(path: LogPath, encoding: str) -> Iterator[Line]:
     """Yield a log in blocks of whole lines, each with the number of its first line."""
-    return cut_into_blocks(read_chunks(path))
+    return cut_into_blocks(read_chunks(path, encoding))
+
+
+def read_lines(path: LogPath, encoding: str) -> Iterator[Line]:
+    """Yield the lines of a log, as `split_block` does."""
+    return (line for block in read_blocks(path, encoding) for line in split_block(*block))
 
 
 def cut_into_blocks(texts: Iterable[str], first_line: int = 1) -> Iterator[Line]:
@@ -221,7 +237,7 @@ def cut_into_blocks(texts: Iterable[str], first_line: int = 1) -> Iterator[Line]
 def split_block(first: int, block: str) -> Iterator[Line]:
     """Yield the lines of a block with their numbers and without ANSI colour codes, except blank and status lines."""
     for number, line in enumerate(ANSI_COLOUR.sub("", block).split("\n"), first):
-        if (text := line.strip("\ufeff\r\x1a\0")) and not text.isspace() and not is_status_line(text):
+        if (text := line.strip("\ufeff\r\x1a\x1e\0")) and not text.isspace() and not is_status_line(text):
             yield number, OTHER_ENCODING if _has_other_encoding(line) else text
 
 
@@ -229,7 +245,7 @@ def _has_other_encoding(line: str) -> bool:
     """Return whether a line is UTF-16 read as UTF-8, or the reverse. PowerShell's appends mix them."""
     if "\0" in line:
         return bool(_UTF16_AS_UTF8.search(line))
-    return not line.isascii() and bool(_ASCII_TEXT.fullmatch(line.encode("utf-16-le", "replace")))
+    return not line.isascii() and bool(_ASCII_TEXT.fullmatch(KEPT_BYTE.sub("", line).encode("utf-16-le", "replace")))
 
 
 def is_status_line(text: str) -> bool:

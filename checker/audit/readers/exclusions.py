@@ -10,6 +10,7 @@ from typing import Any
 
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
 from precede.checker.support.errors import EnvironmentProblem
+from ..readings import format_readings
 from ..tables import DELIVER, OTHER, list_some, shorten
 from . import encodings
 from .detection import LogFormat, ReadOptions
@@ -35,9 +36,20 @@ def list_unread_options(survey: LogSurvey, given: Sequence[LogPath | RemoteFolde
     unread = survey.list_unread_files()
     if remaining := _leave_out(unread, [log.place for log in survey.logs], given):
         names = list_some(list(dict.fromkeys(path.name for path in unread)), 3)
-        conditions.append(f"{names} {'are no logs' if unread[1:] else 'is no log'}{_quote_first_line(unread[0])}")
+        quote = _quote_first_line(unread[0], survey.options.encoding)
+        conditions.append(f"{names} {'are no logs' if unread[1:] else 'is no log'}{quote}")
         changes["logs"] = remaining
     return options | ({" and ".join(conditions): changes} if changes else {})
+
+
+def offer_without_stray_files(survey: LogSurvey, readings: Sequence[dict[str, str]]) -> list[str]:
+    """Return a reason with the last of the `readings`, if that only leaves out files that lie beside the logs."""
+    unread, read = survey.list_unread_files(), [stats for stats in survey.stats if stats.messages]
+    strays = survey.options.without_records | {log.path for log in survey.logs if log.inside}
+    has_other_doubts = not strays.issuperset(unread) or any(any(one.list_incomplete_reasons()) for one in read)
+    if has_other_doubts or not (unread and read and readings):
+        return []
+    return [f"not every file was read; {format_readings(readings)[-1]}"]
 
 
 def _add_words(words: Vocabulary, kind: int, suspects: Sequence[Suspect]) -> tuple[str]:
@@ -63,9 +75,10 @@ def _offer_to_read(suspect: Suspect, form: LogFormat, reading: ReadOptions) -> O
     return {f"lines such as `{suspect.text}` are records": changes} if changes else {}
 
 
-def _quote_first_line(path: LogPath) -> str:
+def _quote_first_line(path: LogPath, encoding: str) -> str:
     with suppress(EnvironmentProblem, OSError):
-        if path.is_file() and (line := next(encodings.read_chunks(path, size=1000), "").strip().partition("\n")[0]):
+        head = next(encodings.read_chunks(path, encoding, size=1000), "") if path.is_file() else ""
+        if line := head.strip().partition("\n")[0]:
             return f" ({path.name} begins with `{shorten(line)}`)"
     return ""
 

@@ -26,8 +26,10 @@ from uuid import UUID
 
 import numpy as np
 
+from precede.checker.support.decoding import has_kept_bytes
 from precede.checker.support.errors import UsageError
 from ..tables import shorten
+from .encodings import NAME_ENCODING
 from .vocabulary import Vocabulary
 
 CONTAINER, TIMESTAMP = "(container)", "(time stamp)"
@@ -149,6 +151,7 @@ class FieldLayout:
     folders: FolderFields = field(default_factory=FolderFields)
     lacks_resources: bool = False  # of spans; see `SpanFacts`
     date_order: str | None = None  # whether the day or the month comes first; see `date_order`
+    guesses_dates: bool = False  # whether that is a guess, on which --order time must not rest
     shape: Shape | None = field(default=None, compare=False, repr=False)  # that of the first records
 
     @property
@@ -212,13 +215,16 @@ def is_partition(name: str) -> bool:
 
 def unknown_field_error(meaning: str, name: str, known: Iterable[str]) -> UsageError:
     """Return the error for --key or --field with a field that is not among the `known` ones of the log."""
-    names = [shorten(other) for other in dict.fromkeys(known) if not other.startswith("(")][:MAX_FIELDS]
+    known = list(dict.fromkeys(known))
+    names = [shorten(other) for other in known if not other.startswith("(")][:MAX_FIELDS]
     outer, _, inner = name.lower().rpartition(".")
     nested = [other for other in names if other.lower().startswith(outer) and other.lower().endswith(f".{inner}")]
     similar = nested or [other for other in names if name.lower() in other.lower()]
     similar = similar or get_close_matches(name[:200], names, 3)
     hint = f"did you mean {' or '.join(similar[:3])}?" if similar else f"it has {', '.join(names[:20]) or 'none'}"
-    if meaning == "sequence" and not similar:
+    if any(map(has_kept_bytes, known)):
+        hint = f"the names of its fields have bytes that do not decode; {NAME_ENCODING}"
+    elif meaning == "sequence" and not similar:
         hint += "; for a number in other text, give --parser an expression with a group of that name"
     option = f"--{meaning} " if meaning in ("key", "sequence") else f"--field {meaning}="
     return UsageError(f"{option}{shorten(name)}: the log has no such field; {hint}")

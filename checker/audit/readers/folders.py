@@ -80,7 +80,7 @@ def list_files(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) ->
             raise EnvironmentProblem(f"{path}: a folder without logs")
         for file, names in found.items():
             below[file] = min(names, below.get(file, names), key=len)
-    for twin in find_twins(list(below)):
+    for twin in find_twins(list(below), reading.encoding):
         del below[twin]
     places = {file: find_table(file) for file in below}
     parts = _list_parts(below, places)

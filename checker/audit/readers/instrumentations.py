@@ -12,7 +12,7 @@ from collections.abc import Callable, Sequence
 from enum import IntEnum, auto
 from typing import NamedTuple
 
-from .span_conventions import OPERATION_ATTRIBUTES, PEERS
+from .span_conventions import OPERATION_ATTRIBUTES, PEERS, find_system
 from .span_formats import CLIENT, CONSUMER, Span
 
 MILLISECOND = 10**6
@@ -133,7 +133,7 @@ def _infer_extent(consumer: Consumption) -> Extent:
     if consumer.parent not in consumer.sends:
         return Extent.UNKNOWN
     # The parent's id came with the message, so the span started after the message had arrived.
-    is_like_kafka_python = span.attributes.get("messaging.system") == "kafka" and not consumer.inside
+    is_like_kafka_python = find_system(span) == "kafka" and not consumer.inside
     has_operation = any(map(span.attributes.get, OPERATION_ATTRIBUTES))
     return Extent.HANDOVER if is_like_kafka_python and not has_operation else _follow_children(consumer)
 
@@ -143,7 +143,7 @@ def hides_rejections(span: Span) -> bool:
 
     RabbitMQ delivers a message again only if it was not acknowledged, so there a second attempt shows a failed first.
     """
-    return span.attributes.get("messaging.system") == "rabbitmq"
+    return find_system(span) == "rabbitmq"
 
 
 def find_certain_end(span: Span) -> int:

@@ -13,8 +13,9 @@ from operator import itemgetter
 from typing import Any
 
 from precede.checker.spark.remote_files import LogPath
+from precede.checker.support.decoding import has_kept_bytes
 from precede.checker.support.errors import EnvironmentProblem
-from .encodings import BLOCK_SIZE, MAX_TEXT_SIZE, read_chunks, read_whole_text
+from .encodings import BLOCK_SIZE, MAX_TEXT_SIZE, UNDECODED, read_chunks, read_whole_text
 from .fields import FieldLayout, Record
 from .nested_lists import open_lists, read_item
 from .records import Entry, Skipped, flatten_record
@@ -27,6 +28,8 @@ _ARRAY = re.compile(r'"\s*+:\s*+\[[\s\[]*+\{')
 _AWS_PAGE = re.compile(r'\s*+\{\s*+"Records"\s*+:\s*+\[')
 """Matches the start of an answer of Kinesis, or of a batch that Lambda gets. A log may have many, one after another."""
 MAX_BROKEN_LINES = 200
+NEAR_ERROR = 80
+"""Within so many characters before a syntax error, bytes that do not decode are its likely cause."""
 _SEPARATOR = re.compile(r"[\s,\[\]\x1a]*+")
 _COMMENT = re.compile(r"^[ \t]*+(?://|#|```).*+", re.MULTILINE)
 
@@ -45,18 +48,18 @@ def has_object_lines(head: str) -> bool:
     return len(lines) > 1 and all(line[:1] == "{" and line[-1:] == "}" and "}{" not in line for line in lines)
 
 
-def read_json_values(path: LogPath) -> Iterator[tuple[int, Any]]:
+def read_json_values(path: LogPath, encoding: str) -> Iterator[tuple[int, Any]]:
     """Yield the outermost non-array values with their line numbers. Raises EnvironmentProblem with line and cause."""
-    return _scan_values(path, _COMMENT.sub("", read_whole_text(path)), 1, skip_broken_lines=False)
+    return _scan_values(path, _COMMENT.sub("", read_whole_text(path, encoding)), 1, skip_broken_lines=False)
 
 
-def cut_between_values(path: LogPath) -> Iterator[str]:
+def cut_between_values(path: LogPath, encoding: str) -> Iterator[str]:
     """Yield the text of a file in pieces of whole values, so that only a single value has a limit on its size."""
-    if not _is_value_sequence(next(read_chunks(path), "")):
-        yield read_whole_text(path)
+    if not _is_value_sequence(next(read_chunks(path, encoding), "")):
+        yield read_whole_text(path, encoding)
         return
     rest: list[str] = []
-    for chunk in read_chunks(path):
+    for chunk in read_chunks(path, encoding):
         if cut := max(chunk.rfind("\n{"), chunk.rfind("\n[{")) + 1:
             yield "".join([*rest, chunk[:cut]])
             rest = []
@@ -100,6 +103,8 @@ def _scan_values(path: LogPath, text: str, first_line: int, skip_broken_lines: b
             value, end = decoder.raw_decode(text, start)
         except json.JSONDecodeError as error:
             cause, broken = f"not JSON: {error.msg} (column {error.colno})", broken + 1
+            if has_kept_bytes(text[max(start, error.pos - NEAR_ERROR) : error.pos + 1]):
+                cause = UNDECODED
             if not skip_broken_lines or broken > MAX_BROKEN_LINES:
                 raise EnvironmentProblem(f"{path}:{first_line + error.lineno - 1}: {cause}") from None
             next_object = text.find("\n{", start) + 1
@@ -116,23 +121,23 @@ def _scan_values(path: LogPath, text: str, first_line: int, skip_broken_lines: b
 
 def read_entries(path: LogPath, layout: FieldLayout) -> list[Entry]:
     """Return the records of a file. If several share a line, number them from 1 in place of line numbers."""
-    return list_entries(path, list(read_json_values(path)), layout)
+    return list_entries(path, list(read_json_values(path, layout.words.encoding)), layout)
 
 
 def list_entries(path: LogPath, values: list[tuple[int, Any]], layout: FieldLayout) -> list[Entry]:
     """Like `read_entries`, for some of the outermost values of a file."""
-    events = values if layout.sought_in_lists else list_events(path, values)
+    events = values if layout.sought_in_lists else list_events(path, values, layout.words.encoding)
     entries = list(open_lists(((line, read_item(event, layout.words)) for line, event in events), layout))
     if len({line for line, _ in entries}) < len(entries):
         return [(number, record) for number, (_, record) in enumerate(entries, 1)]
     return entries
 
 
-def list_events(path: LogPath, values: list[tuple[int, Any]]) -> list[tuple[int, Any]]:
+def list_events(path: LogPath, values: list[tuple[int, Any]], encoding: str) -> list[tuple[int, Any]]:
     """Return the events among the outermost values of a file, each with its line. Raises EnvironmentProblem."""
     if any(isinstance(value, dict) and "resourceLogs" in value for _, value in values):
         try:
-            values = [(line, record) for line, value in values for record in parse_log_records(value)]
+            values = [(line, record) for line, value in values for record in parse_log_records(value, encoding)]
         except PARSE_ERRORS:
             raise EnvironmentProblem(f"{path}: not logs of OpenTelemetry: a field is malformed") from None
     elif len(values) > 1 and all(isinstance(one, dict) and isinstance(one.get("Records"), list) for _, one in values):

@@ -10,10 +10,12 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 
+from precede.checker.support.decoding import has_kept_bytes
+from . import journal_entries
 from .container_lines import CUT_SHORT
-from .encodings import DAMAGE, Line, split_container_prefix
+from .encodings import ANSI_COLOUR, DAMAGE, UNDECODED, Line, split_container_prefix
 from .failure_fields import LEVEL
-from .fields import CONTAINER, ENVELOPE, FIELD_NAMES, TIMESTAMP, Record, normalise_name
+from .fields import CONTAINER, ENVELOPE, FIELD_NAMES, TIMESTAMP, Record, normalise_inner_name, normalise_name
 from .records import Entry, Skipped, flatten_record, skip_line
 from .vocabulary import Vocabulary
 
@@ -60,6 +62,8 @@ def read_entries(read: LineReader, lines: Iterable[Line], words: Vocabulary) -> 
         record = None if line in DAMAGE or line == CUT_SHORT else read(rest, words)
         if record is None:
             yield number, skip_line(line, words)
+        elif isinstance(record, Skipped) and has_kept_bytes(line):  # in Shift JIS, a second byte may be a backslash
+            yield number, Skipped(UNDECODED)
         elif isinstance(record, dict) and prefix_fields:
             yield number, prefix_fields | record
         else:
@@ -79,6 +83,18 @@ def split_logger_prefix(line: str) -> tuple[Record, str]:
     if prefix["time"] and (stream := _LOG_STREAM.match(rest)):
         return fields | {CONTAINER: stream[1]}, rest[stream.end() :]
     return fields, rest
+
+
+def is_json_object(text: str) -> bool:
+    """Return whether a text is one valid JSON object."""
+    with suppress(ValueError, RecursionError):
+        return text.startswith("{") and isinstance(json.loads(text), dict)
+    return False
+
+
+def parse_unless_json(read: LineReader, line: str, words: Vocabulary) -> Record | Skipped | None:
+    """Parse a line with `read`, or as JSON if it is that. Other readers would take its quotes for parts of values."""
+    return parse_json_line(line, words) if is_json_object(line) else read(line, words)
 
 
 def parse_json_line(line: str, words: Vocabulary) -> Record | Skipped | None:
@@ -108,11 +124,17 @@ def unwrap_record(record: Record, words: Vocabulary, depth: int = 2) -> Record |
     A collector's record is an *envelope* around the application's line, as in `{"log": "op=send id=1"}`. The event
     replaces that string, and its fields take precedence. An event's own *payload* adds fields named "outer.inner".
     """
+    if journal_entries.RECEIVED_AT in record:
+        record = journal_entries.convert_entry(record, words.encoding) | {ENVELOPE: True}
+        damage = journal_entries.find_damage(record.get(journal_entries.MESSAGE, ""))
+        if damage and not _is_event(record, words):
+            return Skipped(DAMAGE[damage])
     for name in [name for name, value in record.items() if type(value) is str and ("{" in value or "=" in value)]:
         text = record.get(name)
         if not isinstance(text, str):  # an earlier envelope has replaced it
             continue
         is_envelope = normalise_name(name) in ENVELOPE_FIELDS
+        text = ANSI_COLOUR.sub("", text)
         inner = _parse_embedded(text, words, is_envelope)
         if inner is None:
             if is_envelope and _is_cut_json(text) and not _find_kind(record, words):
@@ -125,6 +147,12 @@ def unwrap_record(record: Record, words: Vocabulary, depth: int = 2) -> Record |
                 return event
             record = _strip_envelope(record, name) | event | {ENVELOPE: True}
     return record
+
+
+def _is_event(record: Record, words: Vocabulary) -> bool:
+    """Return whether a record has a verb or a position among its own fields, and so needs no wrapped line."""
+    has_position = any(normalise_name(name) in map(normalise_inner_name, record) for name in words.sought[:1])
+    return has_position or bool(_find_kind(record, words))
 
 
 def _is_payload(inner: Record, outer: Record, words: Vocabulary, is_envelope: bool) -> bool:
@@ -171,7 +199,9 @@ def _find_kind(record: Record, words: Vocabulary) -> int | None:
 
 def parse_key_values(line: str, words: Vocabulary, least: int = 2) -> Record | None:
     """Parse `node=a event=send id=17` (logfmt), `node=a|id=17` or `node: a, id: 17`; None below `least` pairs."""
-    pairs = {name: quoted or bare.rstrip(",;") for name, quoted, bare in _PAIR.findall(line)}
+    before, brace, rest = line.partition("{")
+    is_in_json = brace and "=" not in before and is_json_object(brace + rest)  # any pairs are then inside its strings
+    pairs = {name: quoted or bare.rstrip(",;") for name, quoted, bare in _PAIR.findall("" if is_in_json else line)}
     if any(separator in line for separator in "|;\x01") and '"' not in line:
         joined = {name: value.strip() for name, value in _JOINED_PAIR.findall(line)}
         pairs |= joined if len(joined) > len(pairs) else {}

@@ -187,6 +187,8 @@ class _ListOpener:
 
 def read_item(item: Any, words: Vocabulary) -> Record | Skipped:
     """Return the record of an item in a JSON array."""
+    if isinstance(item, Skipped):
+        return item
     return unwrap_record(flatten_record(item), words) if isinstance(item, dict) else Skipped("not a JSON object")
 
 

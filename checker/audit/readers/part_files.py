@@ -40,7 +40,7 @@ class Shape(NamedTuple):
     columns: tuple[str, ...] = ()
 
 
-def read_shape(path: LogPath) -> Shape | None:
+def read_shape(path: LogPath, encoding: str) -> Shape | None:
     """Return the shape of a part, taking any text but JSON for CSV; None if it has no rows.
 
     Raises EnvironmentProblem or OSError.
@@ -48,7 +48,7 @@ def read_shape(path: LogPath) -> Shape | None:
     if parquet_logs.is_parquet(path):
         with parquet_logs.open_parquet(path) as source:
             return Shape(PARQUET, tuple(source.schema_arrow.names)) if source.metadata.num_rows else None
-    head = next(encodings.read_chunks(path, size=HEAD_CHARACTERS), "")
+    head = next(encodings.read_chunks(path, encoding, size=HEAD_CHARACTERS), "")
     first, _, rest = head.partition("\n")
     if first.startswith(('{"', "{}")):
         return Shape(NDJSON)
@@ -61,7 +61,7 @@ def detect_row_format(path: LogPath, shape: Shape, reading: ReadOptions) -> LogF
     layout = replace(STANDARD_LAYOUT, words=reading.words)
     if shape.format == PARQUET:
         return None if find_span_columns(shape.columns) else LogFormat(PARQUET, layout)
-    head = encodings.read_head(path)
+    head = encodings.read_head(path, reading.encoding)
     if reading.parser or reading.format not in (None, shape.format) or has_spans(head, reading):
         return None
     if shape.format == NDJSON:
@@ -91,7 +91,7 @@ def read_first_records(path: LogPath, form: LogFormat, fields: Fields, count: in
     if form.format == PARQUET:
         records = parquet_logs.unwrap_rows(parquet_logs.read_first_records(path, count), form.layout.words)
     else:
-        lines = encodings.read_head(path).split("\n")
+        lines = encodings.read_head(path, form.layout.words.encoding).split("\n")
         sample = "\n".join([*lines[:count], *lines[count:][-count // 4 :]])
         entries = form.parse_lines(encodings.split_block(1, sample))
         records = [record for _, record in entries if isinstance(record, dict)]
@@ -115,7 +115,7 @@ def add_folder_fields(path: LogPath, form: LogFormat, part: TablePart, reading: 
     if form.format == SPANS:
         columns = {name for names in COLUMNS.values() for name in names}
         lost = [name for name in part.fields if normalise_name(name) in columns]
-        if lost and not SPANS_MARKER.search(encodings.read_head(path)):
+        if lost and not SPANS_MARKER.search(encodings.read_head(path, reading.encoding)):
             advice = advise_dataframe(part.table, name_spark_format([path.name]), reading)
             raise EnvironmentProblem(f"{path}: only its folder has the `{shorten(lost[0])}` of the spans; {advice}")
         return form
@@ -147,7 +147,7 @@ def read_piece(path: LogPath, file: int, form: LogFormat) -> Piece:
             table = source.read(columns, use_threads=False)
             table.validate(full=True)  # strings from the file may be invalid UTF-8
         return Piece(file, form, table, table.num_rows)
-    text = encodings.read_whole_text(path).removesuffix("\n") + "\n"
+    text = encodings.read_whole_text(path, form.layout.words.encoding).removesuffix("\n") + "\n"
     text = text.partition("\n")[2] if form.header else text
     return Piece(file, form, text, text.count("\n"))
 

@@ -18,6 +18,7 @@ from precede.checker.core.trace.data import TraceStep
 from precede.checker.core.trace.fields import TraceFormatError
 from precede.checker.core.trace.parser import parse_trace
 from precede.checker.spark.remote_files import LogPath
+from precede.checker.support.decoding import UTF8
 from precede.checker.support.errors import EnvironmentProblem
 from ..tables import DELIVER, EVENTS, KIND_NAMES, OTHER, RECEIVE, SEND
 from .encodings import read_whole_text
@@ -33,7 +34,7 @@ def _read_trace(path: LogPath) -> Trace:
     if isinstance(path, Path):
         return read_trace(path)
     try:
-        return parse_trace(json.loads(read_whole_text(path)))
+        return parse_trace(json.loads(read_whole_text(path, UTF8)))
     except (TraceFormatError, ValueError) as error:
         raise EnvironmentProblem(f"{path}: {error}") from None
 

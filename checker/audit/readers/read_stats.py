@@ -24,7 +24,7 @@ from precede.checker.support.errors import UsageError
 from ..execution import list_distinct
 from ..tables import BROKEN, IGNORED, OTHER, SEND, UNCLEAR, UNUSABLE_BITS, format_option, list_some, shorten
 from .detection import PARQUET, SPANS, escape_name
-from .encodings import DAMAGE, OTHER_ENCODING
+from .encodings import DAMAGE, UNDECODED
 from .fields import LINE, FieldLayout, to_string, unknown_field_error
 from .nested_lists import list_known_fields
 from .sequence_fields import guess_sequence_field
@@ -79,7 +79,7 @@ class ReadStats:
     messages: int = 0  # the number of sends, receipts and deliveries
     sends: int = 0
     broken: int = 0
-    other_encoding: LineTally = field(default_factory=LineTally)  # among the broken lines
+    damage: dict[str, LineTally] = field(default_factory=dict)  # the broken lines with each reason of `DAMAGE`
     keys: int = 0  # the number of events with a key
     zoned_times: int = 0  # this and the next count the times that are numbers or have a zone, and the others
     local_times: int = 0
@@ -105,9 +105,9 @@ class ReadStats:
         self.zoned_times += zoned
         self.local_times += len(kinds) - rows["has_zone"].null_count - zoned
         self.broken += int((kinds == BROKEN).sum())
-        if (kinds == BROKEN).any():
-            is_foreign = pc.fill_null(pc.equal(rows["text"], DAMAGE[OTHER_ENCODING]), False)
-            self.other_encoding.add(lines[np.asarray(is_foreign)])
+        for reason in DAMAGE.values() if (kinds == BROKEN).any() else ():
+            if (has_reason := np.asarray(pc.fill_null(pc.equal(rows["text"], reason), False))).any():
+                self.damage.setdefault(reason, LineTally()).add(np.unique(lines[has_reason]))
         is_other = (kinds == OTHER) | (kinds == UNCLEAR)
         # The kinds from OTHER on are events; those below are broken or skipped lines.
         self.messages += int(((kinds > OTHER) & ~is_other).sum())
@@ -165,10 +165,17 @@ class ReadStats:
         understood = form.lines_per_event * (self.events + self.broken - self.without_kind.count)
         return self.skipped.count + self.without_kind.count >= max(1, understood)
 
+    @property
+    def has_undecoded_fields(self) -> bool:
+        """Whether a field that the audit uses has bytes that do not decode. Then not even a violation is certain."""
+        return UNDECODED in self.damage
+
     def list_incomplete_reasons(self) -> Iterator[str]:
         """Yield each reason why this log cannot support a verdict of "holds", with advice on how to fix it."""
         layout, name = self.log.form.layout, self.log.path.name
-        if self.log.format == SPANS:
+        for reason in filter(self.damage.__contains__, DAMAGE.values()):
+            yield f"{name}, {self.damage[reason]}: {reason}"
+        if self.log.format == SPANS or self.has_undecoded_fields:
             return
         if layout.examples and layout.missing and not self.messages:
             yield f"{name}: {_advise_on_missing_fields(layout)}"
@@ -177,8 +184,6 @@ class ReadStats:
             yield f"{name}: half of the lines or more were passed over; {advice}"
         elif not self.events + self.broken:
             yield f"{name}: no event was read from this file; leave it out if it is no log"
-        if self.other_encoding.count and not self.log.form.text:  # the reader of text says so itself
-            yield f"{name}, {self.other_encoding}: {DAMAGE[OTHER_ENCODING]}"
         if self.unknown:
             advice = "say what they mean with --send, --receive, --deliver or --other"
             yield f"{name}: unknown words for what happens to a message: {format_word_lines(self.unknown)}; {advice}"
@@ -357,7 +362,7 @@ class LogSurvey:
             if stats.log.table:  # its parts are one log, so they share one set
                 processes_by_table.setdefault(stats.log.table, set()).update(stats.processes)
                 stats.processes = processes_by_table[stats.log.table]
-        if (key := self.options.fields.get("key")) and not any(stats.keys for stats in self.stats):
+        if (key := self.options.fields.get("key")) and not any(one.keys or one.damage for one in self.stats):
             if any(log.form.layout.sampled_fields("key") for log in self.logs):
                 raise UsageError(f"--key {shorten(key)}: no send or delivery has this field")
             known = (name for log in self.logs for name in list_known_fields(log.form.layout))
@@ -365,12 +370,16 @@ class LogSurvey:
         self.joined = {} if self.options.together else join_per_process_logs(self.stats)
         return frozenset(stats.log.number for stats in self.stats if any(stats.list_incomplete_reasons()))
 
+    def list_decoding_reasons(self) -> list[str]:
+        """Return a reason for each log whose fields do not decode. No other reason or finding counts beside these."""
+        return [next(stats.list_incomplete_reasons()) for stats in self.stats if stats.has_undecoded_fields]
+
     def list_unread_files(self) -> list[LogPath]:
         """Return the files that keep the audit incomplete because no message was read from them."""
         unread = list(self.options.unreadable)
         for stats in self.stats:
             log = stats.log
-            if not (stats.messages or log.table or log.path in self.options.left_out):
+            if not (stats.messages or stats.damage or log.table or log.path in self.options.left_out):
                 is_alone = not (self.options.together or log.form.layout.has_sequence or log.default in self.joined)
                 if any(stats.list_incomplete_reasons()) or (is_alone and log.form.layout.missing):
                     unread.append(log.path)

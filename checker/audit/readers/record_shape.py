@@ -129,6 +129,7 @@ class RecordShape:
     names: set[str]
     selectors: set[str]  # the words for which --other would exclude a record
     banners: set[tuple[str, ...]]  # the forms of the lines before the first record
+    is_wrapped: bool  # whether a collector has put each line into an envelope
     steps: frozenset[str] = frozenset()
     """The words of the suspects that accompany records: most, as "Received" does "Processed", or some, as errors."""
 
@@ -139,15 +140,16 @@ class RecordShape:
         """
         outline = _outline(entry)
         if isinstance(entry, Skipped):
-            text, has_position = entry.text, entry.position or self._find_position(outline)
-            is_suspect = text == CUT_SHORT or bool(has_position) or self._has_likeness(outline, missing)
+            text, found = entry.text, entry.position or self._find_position(outline)
+            is_suspect = text == CUT_SHORT or bool(found) or self._has_likeness(outline, missing)
         else:
             text = entry.get(LINE) or to_string({name: one for name, one in entry.items() if name[:1] != "("})
             position = _find_value(entry, (name for name in entry if normalise_inner_name(name) in self.labels))
             if position and self.key:
                 is_suspect = self._has_lost_key(entry, position, outline)
             else:
-                is_suspect = self._has_likeness(outline, missing)
+                has_position = self.is_wrapped and self._find_position(outline)  # as in a line without an envelope
+                is_suspect = bool(has_position) or self._has_likeness(outline, missing)
         if not is_suspect or STACK_TRACE.match(text) or self._is_explained(outline, text):
             return None
         word = next((word for word in outline.list_selectors() if word not in self.selectors), "")
@@ -278,6 +280,7 @@ def learn_shape(entries: Iterable[Entry], layout: FieldLayout, key: str | None) 
         names={name for outline in outlines for name in outline.names},
         selectors={word for outline in outlines for word in outline.list_selectors()},
         banners=banners,
+        is_wrapped=layout.is_wrapped,
     )
     shape.steps = shape.find_steps(head) if layout.has_sequence else frozenset()
     return shape

@@ -21,6 +21,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from precede.checker.support.decoding import has_kept_bytes
 from .. import tables
 from ..arrays import is_valid, take_batches
 from ..execution import Array
@@ -28,6 +29,7 @@ from ..tables import BROKEN, DELIVER, DISPOSITION_END, EVENTS, IGNORED, OTHER, R
 from .conversions import (
     JSON_OBJECT_MARK,
     drop_unusable_lists,
+    find_kept_bytes,
     sort_json_keys,
     to_arrow_array,
     to_comparable_strings,
@@ -37,9 +39,17 @@ from .conversions import (
     to_times,
     to_trimmed_strings,
 )
-from .encodings import DAMAGE
-from .failure_fields import ALARM, Outcome, build_success_pattern, has_known_outcomes, read_outcome, says_success
-from .fields import STANDARD_LAYOUT, FieldLayout, Record, is_partition
+from .encodings import DAMAGE, UNDECODED
+from .failure_fields import (
+    ALARM,
+    Outcome,
+    build_success_pattern,
+    has_known_outcomes,
+    is_error_field,
+    read_outcome,
+    says_success,
+)
+from .fields import STANDARD_LAYOUT, FieldLayout, Record, is_partition, to_string
 from .message_fields import IDENTITY_MEANINGS
 from .nested_clocks import spell_clocks
 from .sequence_fields import add_key_twin, has_record_mark, is_consumer_group, is_counter, is_log_position, is_offset
@@ -52,6 +62,8 @@ MAX_DIGITS = 19
 """A whole number with fewer fits into 64 bits."""
 NO_OUTCOME = -1
 """In place of an `Outcome`, for a row that says nothing about success or failure."""
+FREE_TEXT_MEANINGS = ("text", "name", "trace", "content", "details", "disposition", "possible_status", "key", "subkey")
+"""Fields with these meanings are only shown, or compared as they are. Only --key makes the audit use the last two."""
 STACK_TRACE = re.compile(
     r"""\s++(?:at \D.*(?:\)|:\d+|:line \d+)$|File "|\.\.\. \d|[~^]++$)|    (?:[\w. =]++\(|return |raise |await )"""
     r"|Traceback \(|(?:Caused by: |Exception in thread \S++ )?[\w.$]{0,200}(?:Error|Exception)(?::|$)"
@@ -76,16 +88,18 @@ Entry = tuple[int, Record | Skipped]
 
 def skip_line(line: str, words: Vocabulary) -> Skipped:
     """Return the `Skipped` entry for an unparsable line, with a reason if the line looks like an event."""
-    if line in DAMAGE:
-        return Skipped(DAMAGE[line])
     has_verb = words.find_verb(line) and not STACK_TRACE.match(line)
-    if not line.startswith("#") and (has_verb or has_record_mark(line, words.record_marks)):
-        return Skipped(f"looks like an event, but has another form: {tables.shorten(line.strip())}")
-    return pass_over(line, words)
+    if line.startswith("#") or not (has_verb or has_record_mark(line, words.record_marks)):
+        return pass_over(line, words)
+    if has_kept_bytes(line):
+        return Skipped(UNDECODED)
+    return Skipped(f"looks like an event, but has another form: {tables.shorten(line.strip())}")
 
 
 def pass_over(line: str, words: Vocabulary) -> Skipped:
     """Return the entry for a line that is no event. With --sequence, it may still tell of a failed attempt."""
+    if line in DAMAGE:
+        return Skipped(DAMAGE[line])
     may_report_failure = words.ignores_payloads and bool(ALARM.search(line, 0, MAX_SCANNED_LENGTH))
     return Skipped(None, may_report_failure, line)
 
@@ -157,7 +171,7 @@ def build_suspect_rows(
 ) -> list[pa.Table]:
     """Return a further ignored row of `EVENTS` for each entry that could be a record, with its `word` and `text`.
 
-    `around` has the `EVENTS` among which the entries stand.
+    `around` has the `EVENTS` among which the entries stand. If bytes may hide the record, the row is a broken one.
     """
     if not (unread and layout.shape):
         return []
@@ -165,7 +179,9 @@ def build_suspect_rows(
     for line, entry in unread:
         if suspect := layout.shape.examine(entry, missing):
             word, text = suspect
-            rows.append({"execution": default, "kind": IGNORED, "file": file, "line": line, "word": word, "text": text})
+            is_undecoded = has_kept_bytes(entry.text if isinstance(entry, Skipped) else to_string(entry))
+            row = {"kind": BROKEN, "text": UNDECODED} if is_undecoded else {"kind": IGNORED, "word": word, "text": text}
+            rows.append(row | {"execution": default, "file": file, "line": line})
     return [pa.Table.from_pylist(rows, EVENTS)] if rows else []
 
 
@@ -254,7 +270,11 @@ def normalise_table(
 
     is_failure = _find_failure_lines(word, kind, layout.words) & has_id
     _correct_kinds(kind, is_failure, has_id, has_clock, has_process=is_valid(process), has_verb=is_valid(word))
-    for reason, is_wrong in _find_defects(process, message, execution, needs_id=is_message & ~has_clock).items():
+    topic, partition = fields.read("channel"), fields.read("partition")
+    key = _read_keys(fields, text, topic)
+    defects = {UNDECODED: _find_undecoded(fields, key) & ((kind > OTHER) | is_failure | has_clock)}
+    defects |= _find_defects(process, message, execution, needs_id=is_message & ~has_clock)
+    for reason, is_wrong in defects.items():
         if (is_broken := is_wrong & (kind >= OTHER)).any():
             kind[is_broken] = BROKEN
             text = pc.if_else(is_broken, reason, text)
@@ -264,9 +284,7 @@ def normalise_table(
     unusable = np.where(has_bad_destinations, UNUSABLE_BITS["destinations"], 0)
     if time.null_count:
         unusable[is_valid(fields.read("time")) & ~is_valid(time)] |= UNUSABLE_BITS["time"]
-    topic, partition = fields.read("channel"), fields.read("partition")
     outcome = _read_outcomes(fields, is_failure)
-    key = _read_keys(fields, text, topic)
     if layout.has_sequence:
         unusable |= _mark_missing_streams(fields, kind, topic, partition)
         unusable[_find_unclear_attempts(outcome, has_id, key)] |= UNUSABLE_BITS["status"]
@@ -330,6 +348,15 @@ def _correct_kinds(
     kind[~has_id & (has_clock | (kind == UNCLEAR))] = OTHER
     # Without a process and a clock, a record is unrelated output unless its verb suggests an event.
     kind[~has_process & ~has_clock & ((kind == OTHER) | ~has_verb)] = IGNORED
+
+
+def _find_undecoded(fields: _Columns, key: pa.ChunkedArray | None) -> Array:
+    """Return a mask of the rows in which a field that the audit uses has bytes that do not decode."""
+    meanings = (meaning for meaning in fields.layout.fields if meaning not in FREE_TEXT_MEANINGS)
+    columns = [fields.table[name] for meaning in meanings for name in fields.names(meaning) if not is_error_field(name)]
+    if key is not None and fields.layout.words.has_key:
+        columns.append(key)
+    return reduce(np.logical_or, map(find_kept_bytes, columns), np.zeros(fields.table.num_rows, bool))
 
 
 def _find_defects(

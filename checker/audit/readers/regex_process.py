@@ -15,15 +15,18 @@ from pathlib import Path
 from typing import NamedTuple
 
 from precede.checker.spark.remote_files import LogPath, RemoteFolder, locate
+from precede.checker.support.decoding import KEPT_BYTE, has_kept_bytes
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.portable import limit_memory
 from precede.checker.support.subprocesses import TimeoutExpired, run_process
-from .encodings import ANSI_COLOUR, join_container_lines, read_whole_text
+from .encodings import ANSI_COLOUR, UNDECODED_LINE, join_container_lines, read_whole_text
+from .journal_entries import RECEIVED_AT, restore_message
 
 MAX_MEMORY = 4 * 2**30
 MAX_UNMATCHED_LENGTH = 2000
 WHOLE_LINE = "(line)"
 FLUSH_SECONDS = 0.02
+_REST_OF_VALUE = re.compile(rf"[\w:./-]{{0,200}}+{KEPT_BYTE.pattern}", re.ASCII)
 
 
 class Match(NamedTuple):
@@ -35,7 +38,7 @@ class Match(NamedTuple):
 
 
 def run_regex(
-    path: LogPath, expression: str, delimiter: str | None, seconds: float, skip: int = 0, keeps_lines: bool = False
+    path: LogPath, encoding: str, expression: str, delimiter: str | None, seconds: float, skip: int, keeps_lines: bool
 ) -> Iterator[Match]:
     """Yield the matches after the first `skip` lines of a log. With `keeps_lines`, each has the group `WHOLE_LINE`.
 
@@ -43,7 +46,7 @@ def run_regex(
     """
     with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
         command = [sys.executable, "-P", "-c", f"from {__name__} import child; child()"]
-        where = {"path": str(path), "is_local": isinstance(path, Path)}
+        where = {"path": str(path), "is_local": isinstance(path, Path), "encoding": encoding}
         what = {"expression": expression, "delimiter": delimiter, "skip": skip, "keeps_lines": keeps_lines}
         request = json.dumps(where | what)
         try:
@@ -72,7 +75,10 @@ def child() -> None:
     try:
         log = Path(request["path"]) if request["is_local"] else locate(request["path"])
         assert not isinstance(log, RemoteFolder)
-        text = "\n" * request["skip"] + join_container_lines(read_whole_text(log)).split("\n", request["skip"])[-1]
+        text = join_container_lines(read_whole_text(log, request["encoding"]))
+        text = "\n" * request["skip"] + text.split("\n", request["skip"])[-1]
+        if RECEIVED_AT in text:
+            text = "\n".join(restore_message(line, request["encoding"]) for line in text.split("\n"))
         _print_matches(ANSI_COLOUR.sub("", text), request["expression"], request["delimiter"], request["keeps_lines"])
     except MemoryError:
         sys.exit("out of memory while the log was matched")
@@ -87,7 +93,9 @@ def _print_matches(text: str, expression: str, delimiter: str | None, keeps_line
         for offset, result in _scan(pattern, text, begin, end):
             line += text.count("\n", counted, offset)
             counted = offset
-            if keeps_lines and isinstance(result, dict):
+            if isinstance(result, str):
+                result = mark_undecoded(result, expression)
+            elif keeps_lines:
                 result[WHOLE_LINE] = _cut_out_line(text, offset)
             sys.stdout.write(json.dumps(Match(name, line, result)) + "\n")
             # If this process is killed, its output so far tells the user how far it got.
@@ -107,11 +115,27 @@ def _scan(pattern: re.Pattern[str], text: str, begin: int, end: int) -> Iterator
     for match in pattern.finditer(text, begin, end):
         if match.end() > match.start():
             yield from _whole_lines(text, begin, match.start())
-            groups = {key: value for key, value in match.groupdict().items() if value is not None}
+            groups = read_groups(match)
             offset = match.start("host" if "host" in groups else 0)
             yield min(max(offset, match.start()), match.end()), groups  # a group in a lookaround lies outside
             begin = match.end()
     yield from _whole_lines(text, begin, end)
+
+
+def read_groups(match: re.Match[str]) -> dict[str, str]:
+    """Return the named groups that took part in a match. A value that is cut at an undecoded byte keeps that byte."""
+    groups = {name: value for name, value in match.groupdict().items() if value is not None}
+    for name in () if match.string.isascii() else groups:
+        start, end = match.span(name)
+        before, after = match.string[max(0, start - 1) : start], _REST_OF_VALUE.match(match.string, end)
+        groups[name] = (before if has_kept_bytes(before) else "") + groups[name] + (after[0] if after else "")
+    return groups
+
+
+def mark_undecoded(line: str, expression: str) -> str:
+    """Return an unmatched line, or its placeholder if it might match but for bytes that do not decode."""
+    variants = (KEPT_BYTE.sub(character, line) for character in "0aA " if has_kept_bytes(line))
+    return UNDECODED_LINE if any(re.search(expression, one, re.ASCII) for one in variants) else line
 
 
 def _whole_lines(text: str, begin: int, end: int) -> Iterator[tuple[int, str]]:

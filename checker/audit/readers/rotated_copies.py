@@ -20,18 +20,19 @@ LAST_LINES = 100
 """The lines at the end of a file among which the unfinished parts of its two streams are sought."""
 
 
-def find_twins(files: Sequence[LogPath]) -> set[LogPath]:
+def find_twins(files: Sequence[LogPath], encoding: str) -> set[LogPath]:
     """Return the compressed files whose text is also there uncompressed, as it is for a moment during rotation."""
     by_name, twins = {str(file): file for file in files}, set()
     for name, file in by_name.items():
         if name.endswith(encodings.COMPRESSION_SUFFIXES) and (plain := by_name.get(name.rpartition(".")[0])):
             with suppress(EnvironmentProblem, OSError):  # the audit reports it when it reads the file
-                if all(one == other for one, other in zip_longest(*map(encodings.read_chunks, (file, plain)))):
+                texts = (encodings.read_chunks(one, encoding) for one in (file, plain))
+                if all(one == other for one, other in zip_longest(*texts)):
                     twins.add(file)
     return twins
 
 
-def join_cut_lines(files: Sequence[LogPath]) -> Iterator[tuple[LogPath, str]]:
+def join_cut_lines(files: Sequence[LogPath], encoding: str) -> Iterator[tuple[LogPath, str]]:
     """Yield each file of a container that shares a line with another, and its text with that line in the later one."""
     series: dict[str, dict[tuple[bool, str, int], LogPath]] = defaultdict(dict)
     for file in files:
@@ -40,22 +41,22 @@ def join_cut_lines(files: Sequence[LogPath]) -> Iterator[tuple[LogPath, str]]:
             series[name["current"]][age] = file
     for by_age in series.values():
         with suppress(EnvironmentProblem, OSError):
-            yield from list(_join_series([by_age[age] for age in sorted(by_age)]))
+            yield from list(_join_series([by_age[age] for age in sorted(by_age)], encoding))
 
 
-def _join_series(files: Sequence[LogPath]) -> Iterator[tuple[LogPath, str]]:
+def _join_series(files: Sequence[LogPath], encoding: str) -> Iterator[tuple[LogPath, str]]:
     joiner = PartJoiner(encodings.MAX_LINE_LENGTH, encodings.TOO_LONG)
     for file in files:
         is_last = file is files[-1]
-        if joiner.list_unfinished() or (not is_last and _ends_within_a_line(file)):
-            text = joiner.join(1, encodings.read_whole_text(file).removesuffix("\n"))
+        if joiner.list_unfinished() or (not is_last and _ends_within_a_line(file, encoding)):
+            text = joiner.join(1, encodings.read_whole_text(file, encoding).removesuffix("\n"))
             yield file, f"{text}\n{CUT_SHORT if is_last and joiner.list_unfinished() else ''}"
 
 
-def _ends_within_a_line(file: LogPath) -> bool:
-    if not encodings.is_container_log(file):
+def _ends_within_a_line(file: LogPath, encoding: str) -> bool:
+    if not encodings.is_container_log(file, encoding):
         return False
-    last_lines = "".join(deque(encodings.read_chunks(file), 2)).rsplit("\n", LAST_LINES)[-LAST_LINES:]
+    last_lines = "".join(deque(encodings.read_chunks(file, encoding), 2)).rsplit("\n", LAST_LINES)[-LAST_LINES:]
     joiner = PartJoiner(encodings.MAX_LINE_LENGTH, encodings.TOO_LONG)
     joiner.join(1, "\n".join(last_lines))
     return bool(joiner.list_unfinished())

@@ -225,7 +225,7 @@ def read_first_events(log: Log, reading: ReadOptions) -> pa.Table:
         return build_events_table(enumerate(records), log.form.layout, log.number, log.default)
     if log.format == JSON or log.form.parser:  # these can only be read whole
         return read_log(log, reading)[:SAMPLE_LINES]
-    lines = (line for block in encodings.read_blocks(log.path) for line in encodings.split_block(*block))
+    lines = encodings.read_lines(log.path, log.encoding)
     entries = log.form.read_entries(islice(lines, SAMPLE_LINES), log.default)
     return build_events_table(entries, log.form.layout, log.number, log.default)
 

@@ -10,6 +10,7 @@ import re
 
 from ..tables import SEND
 from .fields import FIELD_NAMES, Record, normalise_name
+from .journal_entries import MESSAGE
 from .line_formats import STANDARD_STREAMS, parse_json_line, split_logger_prefix
 from .vocabulary import Vocabulary
 
@@ -53,7 +54,9 @@ def parse_sentence_line(line: str, words: Vocabulary) -> Record | None:
     envelope = parse_json_line(line, words)
     if not isinstance(envelope, dict):
         return _parse_sentence(line, words)
-    text_field = next((name for name in ("log", "msg", "message") if isinstance(envelope.get(name), str)), None)
+    text_field = next(
+        (name for name in ("log", "msg", "message", MESSAGE) if isinstance(envelope.get(name), str)), None
+    )
     if text_field is None:
         return None
     _, text = split_logger_prefix(envelope.pop(text_field).strip())

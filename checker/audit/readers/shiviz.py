@@ -173,7 +173,8 @@ def read_entries(
     """
     expression, delimiter = parser
     has_ids = "(?P<kind>" in expression  # with clocks instead, a line that mentions a send may be any event's text
-    for run, line, content in run_regex(path, expression, delimiter, seconds, skip, words.ignores_payloads):
+    matches = run_regex(path, words.encoding, expression, delimiter, seconds, skip, words.ignores_payloads)
+    for run, line, content in matches:
         execution = {"execution": f"{default}: {run}" if run else default}
         if not isinstance(content, str):
             text = content.pop(WHOLE_LINE, "")

@@ -24,13 +24,14 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from precede.checker.spark.remote_files import LogPath, RemoteFolder, locate, to_pure_path
+from precede.checker.support.decoding import UTF8
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.garbage_collection import collect_garbage_rarely
 from ..distributed.datasets import concatenate
 from ..tables import EVENTS, IGNORED
 from . import csv_tables, detection, encodings, json_documents, ndjson, parquet_logs, part_files, precede_traces, shiviz
-from .detection import JSON, NDJSON, PARQUET, SAMPLE_LINES, SPANS, TRACE, LogFormat, ReadOptions
+from .detection import JSON, NDJSON, PARQUET, SAMPLE_LINES, SPANS, TRACE, LogFormat, NoRecordsError, ReadOptions
 from .fields import FIELD_NAMES, FieldLayout, FolderFields, Record, normalise_name, unknown_field_error
 from .folders import PART_NAME, FoundFile, TablePart, find_table, list_files
 from .nested_lists import infer_nested_layout, list_known_fields
@@ -81,6 +82,7 @@ class Log:
     """Whether the user has named it, and not in the alphabetical order of a shell's pattern."""
     path_names: tuple[str, ...] = ()
     """If its process is a guess from its path: the names that might do so (see `process_names`)."""
+    encoding: str = UTF8  # unless it has a byte-order mark
 
     @property
     def place(self) -> LogPath:
@@ -167,7 +169,7 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
             )
             log = Log(source, len(logs), form, default, inside=file.is_inside, original=reading.originals.get(source))
             log = replace(log, table=table, shares_layout=bool(shared.get(path)))
-            logs.append(replace(log, path_names=path_names))
+            logs.append(replace(log, path_names=path_names, encoding=reading.encoding))
     if not logs:
         raise no_logs_error(reading)
     _require_fields(logs, reading)
@@ -180,13 +182,13 @@ def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -
 def _copy_cut_files(paths: Sequence[LogPath], reading: ReadOptions) -> dict[LogPath, LogPath]:
     """Return a mended copy of each file that begins or ends in the middle of a container's line."""
     copies: dict[LogPath, LogPath] = {}
-    for path, text in join_cut_lines(paths) if reading.scratch else ():
+    for path, text in join_cut_lines(paths, reading.encoding) if reading.scratch else ():
         # A copy keeps the last names of the path, which may tell its process.
         copies[path] = copy = Path(
             str(reading.scratch), str(len(copies)), *to_pure_path(path.absolute()).parts[1:][-3:]
         )
         copy.parent.mkdir(parents=True)
-        copy.write_text(text, encoding="utf-8", errors="replace")
+        copy.write_text(text, encoding="utf-8-sig", errors="replace")  # the mark overrules --encoding
         reading.piped.add(copy)
         reading.originals[copy] = path
     return copies
@@ -250,7 +252,7 @@ def _detect_table(
     forms: dict[part_files.Shape, LogFormat | None] = {}
     for path in fields:
         with skip_if_unreadable(path, path not in named, reading):
-            if shape := part_files.read_shape(path):
+            if shape := part_files.read_shape(path, reading.encoding):
                 forms[shape] = forms[shape] if shape in forms else part_files.detect_row_format(path, shape, reading)
                 shapes[path] = shape
     if not shapes and reading.left_out.isdisjoint(fields):
@@ -305,7 +307,7 @@ def read_spans(logs: list[Log], reading: ReadOptions) -> list[Log]:
     files: dict[int, SpanFile] = {}
     for log in (log for log in logs if log.format == SPANS):
         with skip_if_unreadable(log.path, log.inside, reading):
-            files[log.number] = read_span_file(log.path, log.number, reading.fields)
+            files[log.number] = read_span_file(log.path, log.number, reading.fields, log.encoding)
     if not files:
         return logs
     attributes = _merge_surveys(files, reading).choose_attributes()
@@ -364,6 +366,8 @@ def skip_if_unreadable(path: LogPath, is_inside: bool, options: ReadOptions) -> 
         message = str(problem).replace(str(path), options.name(path))
         is_lost = not (_is_plainly_no_log(path) or isinstance(problem, NoSpansError))
         (options.doubts if is_lost else options.notes).append(f"left out: {message}")
+        if isinstance(problem, NoRecordsError):
+            options.without_records.add(path)
         if is_lost:
             options.unreadable.append(path)
         else:
@@ -381,7 +385,7 @@ def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = l
     form, origin = log.form, (log.number, log.default)
 
     def blocks() -> Iterator[encodings.Line]:
-        for first, block in encodings.read_blocks(log.path):
+        for first, block in encodings.read_blocks(log.path, log.encoding):
             progress(f"reading {log.path.name}, line {first:,}")
             yield first, block
 
@@ -418,7 +422,7 @@ def iterate_entries(log: Log, is_wanted: Callable[[pa.Table], bool]) -> Iterator
 
     After the first lines, a block is passed over if Arrow can read all its fields, and `is_wanted` rejects them.
     """
-    form, blocks = log.form, encodings.read_blocks(log.path)
+    form, blocks = log.form, encodings.read_blocks(log.path, log.encoding)
     if log.format == JSON:
         yield from json_documents.read_entries(log.path, form.layout)
         return

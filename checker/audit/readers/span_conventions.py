@@ -16,6 +16,54 @@ Attributes = Mapping[str, Any]
 
 NO_RESOURCE = "precede.no_resource"
 """An attribute that marks the spans of a table which lacks the column ResourceAttributes."""
+FORMER_NAMES = {
+    "azure.eventhubs.message.enqueued_time": ("messaging.eventhubs.message.enqueued_time",),
+    "azure.servicebus.disposition_status": ("messaging.servicebus.disposition_status",),
+    "azure.servicebus.message.delivery_count": ("messaging.servicebus.message.delivery_count",),
+    "azure.servicebus.message.enqueued_time": ("messaging.servicebus.message.enqueued_time",),
+    "gcp.pubsub.message.ack_deadline": ("messaging.gcp_pubsub.message.ack_deadline",),
+    "gcp.pubsub.message.ack_id": ("messaging.gcp_pubsub.message.ack_id",),
+    "gcp.pubsub.message.delivery_attempt": ("messaging.gcp_pubsub.message.delivery_attempt",),
+    "gcp.pubsub.message.ordering_key": ("messaging.gcp_pubsub.message.ordering_key",),
+    "kafka.cluster.id": ("messaging.kafka.cluster.id",),
+    "kafka.message.key": ("messaging.kafka.message.key", "messaging.kafka.message_key"),
+    "kafka.message.tombstone": ("messaging.kafka.message.tombstone",),
+    "kafka.offset": ("messaging.kafka.offset", "messaging.kafka.message.offset"),
+    "messaging.consumer.group.name": (
+        "messaging.kafka.consumer.group", "messaging.kafka.consumer_group", "messaging.rocketmq.client_group",
+        "messaging.eventhubs.consumer.group",
+    ),
+    "messaging.destination.name": ("messaging.destination", "messaging.source.name"),
+    "messaging.destination.partition.id": (
+        "messaging.kafka.destination.partition", "messaging.kafka.source.partition", "messaging.kafka.partition",
+    ),
+    "messaging.destination.subscription.name": ("messaging.servicebus.destination.subscription_name",),
+    "messaging.message.id": ("messaging.message_id",),
+    "messaging.operation.type": ("messaging.operation",),
+    "messaging.system.name": ("messaging.system",),
+    "rabbitmq.destination.routing_key": (
+        "messaging.rabbitmq.destination.routing_key", "messaging.rabbitmq.routing_key",
+    ),
+    "rabbitmq.message.delivery_tag": ("messaging.rabbitmq.message.delivery_tag",),
+    "rocketmq.consumption_model": ("messaging.rocketmq.consumption_model",),
+    "rocketmq.message.delay_time_level": ("messaging.rocketmq.message.delay_time_level",),
+    "rocketmq.message.delivery_timestamp": ("messaging.rocketmq.message.delivery_timestamp",),
+    "rocketmq.message.group": ("messaging.rocketmq.message.group",),
+    "rocketmq.message.keys": ("messaging.rocketmq.message.keys",),
+    "rocketmq.message.tag": ("messaging.rocketmq.message.tag",),
+    "rocketmq.message.type": ("messaging.rocketmq.message.type",),
+    "rocketmq.namespace": ("messaging.rocketmq.namespace",),
+}  # fmt: skip
+"""The attributes that the conventions have renamed. One log may have several of the names, and --key may give any."""
+
+
+def list_spellings(*names: str) -> tuple[str, ...]:
+    """Return these names of attributes, each followed by the other names that its attribute has or had."""
+    renamed = [(current, *former) for current, former in FORMER_NAMES.items()]
+    groups = ((name, *next((group for group in renamed if name in group), ())) for name in names)
+    return tuple(dict.fromkeys(spelling for group in groups for spelling in group))
+
+
 ATTRIBUTES = {
     "process": ("service.name",),
     "namespace": ("service.namespace", "k8s.namespace.name"),
@@ -24,20 +72,13 @@ ATTRIBUTES = {
         "container.name", "faas.instance", "aws.ecs.task.id", "aws.ecs.task.arn", "aws.ecs.container.arn", "ip",
         "process.pid", "client-uuid",
     ),
-    "message": ("messaging.message.id", "messaging.message_id"),
-    "channel": (
-        "messaging.destination.name", "messaging.destination", "messaging.source.name", "message_bus.destination",
-        "kafka.topic", "rabbit.queue", "jms.queue", "jms.topic",
+    "message": list_spellings("messaging.message.id"),
+    "channel": list_spellings(
+        "messaging.destination.name", "message_bus.destination", "kafka.topic", "rabbit.queue", "jms.queue",
+        "jms.topic",
     ),
-    "partition": (
-        "messaging.destination.partition.id", "messaging.kafka.destination.partition",
-        "messaging.kafka.source.partition", "messaging.kafka.partition",
-    ),
-    "group": (
-        "messaging.consumer.group.name", "messaging.kafka.consumer.group", "messaging.kafka.consumer_group",
-        "messaging.destination.subscription.name", "messaging.rocketmq.client_group",
-        "messaging.eventhubs.consumer.group", "messaging.servicebus.destination.subscription_name",
-    ),
+    "partition": list_spellings("messaging.destination.partition.id"),
+    "group": list_spellings("messaging.consumer.group.name", "messaging.destination.subscription.name"),
     "status": ("celery.state",),
     "execution": (),
     "key": (),
@@ -45,14 +86,17 @@ ATTRIBUTES = {
     "text": (),
 }  # fmt: skip
 """For each meaning that --field may set, the attributes that have it by default."""
-ROUTING_KEYS = ("messaging.rabbitmq.destination.routing_key", "messaging.rabbitmq.routing_key")
+ROUTING_KEYS = list_spellings("rabbitmq.destination.routing_key")
 BATCH_SIZE = "messaging.batch.message_count"
 PEERS = ("net.peer.name", "server.address")
-OFFSETS = ("messaging.kafka.offset", "messaging.kafka.message.offset")
+OFFSETS = list_spellings("kafka.offset")
 """Kafka has no message ids, but an offset names a message within its partition. A negative one is unknown."""
-CLUSTER = "messaging.kafka.cluster.id"
-DISPOSITION = "messaging.servicebus.disposition_status"
-SYSTEM, OPERATION_NAME = "messaging.system", "messaging.operation.name"
+BROKER_PARTS = tuple(map(list_spellings, ("kafka.cluster.id", "rabbitmq.cluster.name", "rabbitmq.vhost.name")))
+"""The attributes that tell apart the topics or queues of one name, each with all its names."""
+BROKERS = tuple(name for names in BROKER_PARTS for name in names)
+DISPOSITIONS = list_spellings("azure.servicebus.disposition_status")
+SYSTEMS = list_spellings("messaging.system.name")
+OPERATION_NAME = "messaging.operation.name"
 OPERATIONS = {
     "create": "create",
     **dict.fromkeys(("send", "publish"), "send"),
@@ -61,7 +105,7 @@ OPERATIONS = {
     **dict.fromkeys(("settle", "ack", "nack", "commit", "complete", "abandon", "modack", "control"), "settle"),
 }
 """The operation for each word that SDKs use for it."""
-OPERATION_ATTRIBUTES = ("messaging.operation.type", "messaging.operation", OPERATION_NAME)
+OPERATION_ATTRIBUTES = list_spellings("messaging.operation.type", OPERATION_NAME)
 PRODUCING, CONSUMING = ("send", "create"), ("receive", "process")
 
 
@@ -83,14 +127,19 @@ def find_operation(span: Span) -> str:
         return "receive" if named == "receive" and not span.is_zipkin else "process"
     if span.kind == PRODUCER:
         return "send"
-    is_broker_call = span.kind == CLIENT and "messaging.system" in span.attributes
+    is_broker_call = span.kind == CLIENT and any(name in span.attributes for name in SYSTEMS)
     return named if is_broker_call and named != "create" else ""
+
+
+def find_system(span: Span) -> str | None:
+    """Return the messaging system of a span, such as "kafka"."""
+    return find_value(SYSTEMS, span.attributes)
 
 
 def gives_message_back(span: Span) -> bool:
     """Return whether a span tells the broker that its message was not handled."""
-    if disposition := span.attributes.get(DISPOSITION):
-        return not str(disposition).lower().startswith("complete")
+    if disposition := find_value(DISPOSITIONS, span.attributes):
+        return not disposition.lower().startswith("complete")
     return span.attributes.get(OPERATION_NAME) in ("abandon", "nack", "reject")
 
 

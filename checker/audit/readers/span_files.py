@@ -10,13 +10,14 @@ from __future__ import annotations
 import csv
 import json
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
 
 from precede.checker.spark.remote_files import LogPath
+from precede.checker.support.decoding import UTF8, has_kept_bytes
 from precede.checker.support.errors import EnvironmentProblem
 from ..arrays import take_batches
 from ..distributed.datasets import concatenate, set_columns
@@ -26,11 +27,12 @@ from .csv_tables import MAX_HEADER_LENGTH, MAX_TITLE_LINES
 from .json_documents import cut_between_values, has_value_lines, scan_piece
 from .node_console import NODE_MARKER, read_console_objects
 from .records import Skipped
+from .span_conventions import list_attribute_maps
 from .span_formats import PARSE_ERRORS, Span, parse_spans
 from .span_otlp_columns import parse_otlp_lines
 from .span_rows import UnusableTime, find_span_columns, parse_span_row
 from .span_survey import SpanSurvey
-from .span_tables import list_spans, tabulate_spans
+from .span_tables import list_column_attributes, list_spans, tabulate_spans
 
 NO_SPANS = "no spans, only metrics or logs"
 BATCH_SPANS = 20_000
@@ -109,13 +111,26 @@ def find_separator(head: str) -> str | None:
     return next((one for line in headers for one in ",\t;" if find_span_columns(line.split(one))), None)
 
 
+def has_undecoded_fields(span: Span, used: Container[str]) -> bool:
+    """Return whether an id of a span, or one of the `used` attributes, has bytes that do not decode."""
+    values = (value for own in list_attribute_maps(span) for name, value in own.items() if name in used)
+    ids = (span.trace, span.id, span.parent, *(link.id for link in span.links))
+    return any(isinstance(text, str) and has_kept_bytes(text) for text in (*ids, *values))
+
+
 def parse_values(values: Iterable[tuple[int, Any]], file: int, overrides: Mapping[str, str]) -> Iterator[SpanFile]:
     """Parse exports, rows or `Skipped`, each with its line, in batches. The spans lack their `file` and `line`."""
 
     def list_items() -> Iterator[Span | BrokenLine]:
+        used = list_column_attributes(overrides)
         for line, value in values:
             parsed = value if isinstance(value, Skipped) else parse_or_skip(value)
-            yield from [BrokenLine(file, line, parsed.reason or "")] if isinstance(parsed, Skipped) else parsed
+            if isinstance(parsed, Skipped):
+                yield BrokenLine(file, line, parsed.reason or "")
+                continue
+            yield from parsed
+            if any(has_undecoded_fields(span, used) for span in parsed):
+                yield BrokenLine(file, line, encodings.UNDECODED)
 
     for batch in take_batches(list_items(), BATCH_SPANS):
         spans = [item for item in batch if isinstance(item, Span)]
@@ -126,33 +141,33 @@ def parse_values(values: Iterable[tuple[int, Any]], file: int, overrides: Mappin
 def parse_json(path: LogPath, piece: encodings.Line, file: int, overrides: Mapping[str, str]) -> Iterable[SpanFile]:
     """Like `parse_values`, for a text of whole JSON values with the number of its first line."""
     first_line, text = piece
-    if len(text) >= MIN_COLUMN_TEXT and (parsed := parse_otlp_lines(text, overrides)):
+    if len(text) >= MIN_COLUMN_TEXT and not has_kept_bytes(text) and (parsed := parse_otlp_lines(text, overrides)):
         table, survey = parsed
         return [SpanFile(table, [], survey)]
     return parse_values(scan_piece(path, first_line, text), file, overrides)
 
 
-def parse_file(path: LogPath, file: int, overrides: Mapping[str, str]) -> Iterator[SpanFile]:
+def parse_file(path: LogPath, encoding: str, file: int, overrides: Mapping[str, str]) -> Iterator[SpanFile]:
     """Like `parse_values`, for a whole file. Raises EnvironmentProblem."""
     if parquet_logs.is_parquet(path):
         yield from parse_values(enumerate(parquet_logs.read_span_rows(path), 1), file, overrides)
         return
-    head = next(encodings.read_chunks(path), "")
-    lines = (line for block in encodings.read_blocks(path) for line in encodings.split_block(*block))
+    head = next(encodings.read_chunks(path, encoding), "")
+    lines = encodings.read_lines(path, encoding)
     if separator := find_separator(head):
         yield from parse_values(_read_csv_rows(lines, separator), file, overrides)
     elif NODE_MARKER.search(encodings.ANSI_COLOUR.sub("", head[: 2**16])):
         yield from parse_values(read_console_objects(lines), file, overrides)
     else:
         first_line = 1
-        for text in cut_between_values(path):
+        for text in cut_between_values(path, encoding):
             yield from parse_json(path, (first_line, text), file, overrides)
             first_line += text.count("\n")
 
 
-def has_span_lines(path: LogPath) -> bool:
+def has_span_lines(path: LogPath, encoding: str) -> bool:
     """Return whether a text of spans has a JSON value on each line, so that its parts can be read on their own."""
-    head = next(encodings.read_chunks(path), "")
+    head = next(encodings.read_chunks(path, encoding), "")
     is_other = find_separator(head) or NODE_MARKER.search(encodings.ANSI_COLOUR.sub("", head[: 2**16]))
     return not is_other and has_value_lines(head)
 
@@ -174,13 +189,15 @@ def _read_csv_rows(lines: Iterable[encodings.Line], separator: str) -> Iterator[
             yield number, dict(zip(names, cells, strict=True))
 
 
-def read_span_file(path: LogPath, file: int, overrides: Mapping[str, str] | None = None) -> SpanFile:
+def read_span_file(
+    path: LogPath, file: int, overrides: Mapping[str, str] | None = None, encoding: str = UTF8
+) -> SpanFile:
     """Read a file of spans. A broken line costs only itself. Raises EnvironmentProblem if nothing can be read.
 
     The spans keep only the attributes that the audit may need, given the `overrides` of --field.
     """
     tables, broken, survey = [], [], SpanSurvey(overrides or {})
-    for part in parse_file(path, file, survey.overrides):
+    for part in parse_file(path, encoding, file, survey.overrides):
         tables.append(part.table)
         broken += part.broken
         survey.merge(part.survey)

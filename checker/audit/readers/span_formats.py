@@ -7,7 +7,7 @@ power of two, so that a nonsensical one stays a bounded, non-negative integer.
 from __future__ import annotations
 
 import re
-from base64 import b64decode
+from base64 import b64decode, urlsafe_b64decode
 from collections import ChainMap
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -15,7 +15,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, NamedTuple
 
+from precede.checker.support.decoding import decode_text
 from .fields import Record
+from .records import Skipped
 
 SPANS_MARKER = re.compile(
     r'"(?:resource_?(?:Spans|spans|Metrics|Logs)|scopeSpans|instrumentationLibrarySpans|localEndpoint)"\s*+:'
@@ -162,7 +164,7 @@ def _parse_otlp_span(span: Any, resource: Record, scope: str) -> Span:
     )
 
 
-def parse_log_records(request: Any) -> Iterator[Record]:
+def parse_log_records(request: Any, encoding: str) -> Iterator[Record | Skipped]:
     """Yield OTLP's log records with their attributes and those of their resource. Raises one of `PARSE_ERRORS`."""
     for resource in request.get("resourceLogs") or ():
         shared = _parse_attributes(resource.get("resource") or {})
@@ -170,8 +172,14 @@ def parse_log_records(request: Any) -> Iterator[Record]:
             body = record.get("body") or {}
             fields = _parse_attributes({"attributes": body.get("kvlistValue", {}).get("values")})
             time = int(record.get("timeUnixNano") or 0) or record.get("observedTimeUnixNano")
-            own = {"time": time, "trace": record.get("traceId"), "body": body.get("stringValue")}
-            yield shared | own | _parse_attributes(record) | fields
+            text = body.get("stringValue")
+            if "bytesValue" in body:
+                text = decode_text(urlsafe_b64decode(body["bytesValue"] + "=="), encoding)  # its padding is optional
+            own = {"time": time, "trace": record.get("traceId"), "body": text}
+            if "arrayValue" in body:
+                yield Skipped("the body of a log record is an array")
+            else:
+                yield shared | own | _parse_attributes(record) | fields
 
 
 def _merge(own: Record, resource: Record) -> Mapping[str, Any]:

@@ -10,15 +10,14 @@ from collections.abc import Iterable, Iterator
 
 from .failure_fields import FAILURE_WORDS
 from .span_conventions import (
-    CLUSTER,
     CONSUMING,
     OFFSETS,
     PRODUCING,
     ROUTING_KEYS,
-    SYSTEM,
     Attributes,
     find_operation,
     find_queue,
+    find_system,
     find_value,
     gives_message_back,
 )
@@ -41,7 +40,8 @@ class SpanGraph:
     """
 
     def __init__(self, spans: Iterable[Span], facts: SpanFacts) -> None:
-        self.names = facts.names | {"cluster": [CLUSTER]}
+        self.names = facts.names
+        self.brokers = facts.brokers
         self._groups_by_queue = facts.groups_by_queue
         self.spans = sorted(merge_duplicates(spans), key=lambda span: (span.start, span.number))
         self.address = {span: index for index, span in enumerate(self.spans)}  # rises in that order
@@ -84,9 +84,18 @@ class SpanGraph:
         """Return the consumer group of a span whose message was sent to the topic `sent_to`."""
         attributes = span.attributes
         group = self.value("group", attributes)
-        if group or not self._groups_by_queue or attributes.get(SYSTEM) != "rabbitmq":
+        if group or not self._groups_by_queue or find_system(span) != "rabbitmq":
             return group
-        return find_queue(self.value("channel", attributes), find_value(ROUTING_KEYS, attributes), sent_to)
+        queue = find_queue(self.value("channel", attributes), find_value(ROUTING_KEYS, attributes), sent_to)
+        return queue and "/".join(filter(None, (self.broker(attributes), queue)))
+
+    def broker(self, *holders: Attributes) -> str | None:
+        """Return the cluster and the virtual host of a message, as far as the log has several."""
+        return "/".join(filter(None, (find_value(names, *holders) for names in self.brokers))) or None
+
+    def locate(self, *holders: Attributes) -> tuple[str | None, ...]:
+        """Return what tells apart the messages of a topic that have one id: the broker, the partition and the key."""
+        return self.broker(*holders), self.value("partition", *holders), self.value("key", *holders)
 
     def service(self, span: Span) -> Service:
         """Return the service of a span."""

@@ -155,7 +155,7 @@ def _describe_records(graph: SpanGraph, span: Span) -> Iterator[Record]:
         if is_traced_twice or is_empty_poll:
             continue
         partition = graph.value("partition", link, span.attributes) if has_partitions else None
-        cluster = graph.value("cluster", link, span.attributes) if has_partitions else None
+        cluster = graph.broker(link, span.attributes) if has_partitions else None
         yield {
             "kind": (DELIVER if is_handler else RECEIVE) if position else OTHER,
             "message": position,

@@ -266,9 +266,8 @@ class MessageMatcher:
         # The two ends may name a topic differently, as exchange and queue. But a bare number counts within its topic.
         if not candidates and not (counts_within_topic(id) and topic):
             candidates = with_id
-        for meaning in ("cluster", "partition", "key"):
-            value = graph.value(meaning, *holders)
-            candidates = [one for one in candidates if graph.value(meaning, one.attributes) == value] or candidates
+        for part, value in enumerate(graph.locate(*holders) if candidates[1:] else ()):
+            candidates = [one for one in candidates if graph.locate(one.attributes)[part] == value] or candidates
         senders = {graph.service(message.context) for message in candidates} - {graph.service(span)}
         if len(senders) > 1:
             return None
@@ -342,7 +341,7 @@ class MessageMatcher:
             for message in sorted(sends, key=order.__getitem__):
                 if self._merge_with_handled(message, sends[message]):
                     continue
-                place = (graph.value(meaning, message.attributes) for meaning in ("cluster", "partition", "key"))
+                place = graph.locate(message.attributes)
                 original = originals.setdefault((graph.service(sends[message]), message.topic, *place), message)
                 if original is not message:
                     message.original = original

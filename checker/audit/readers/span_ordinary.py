@@ -20,7 +20,7 @@ from . import span_tables
 from .fields import is_partition
 from .instrumentations import MILLISECOND, POLL_PREFIX, RULES, Extent
 from .span_assembly import DRAFTS, Rank, Role
-from .span_conventions import BATCH_SIZE, ROUTING_KEYS, SYSTEM
+from .span_conventions import BATCH_SIZE, ROUTING_KEYS, SYSTEMS
 from .span_formats import CLIENT, KINDS
 from .span_graph import SpanGraph
 from .span_outlines import find_processes, is_producing, list_ancestors
@@ -146,9 +146,9 @@ class OrdinaryEvents:
         return key
 
     def _find_groups(self, span: Array, send: Array) -> Column:
-        if not is_true(pc.equal(find_values(self.spans, [SYSTEM]), "rabbitmq")).any():
+        if not is_true(pc.equal(find_values(self.spans, SYSTEMS), "rabbitmq")).any():
             return find_values(self.spans, self.names["group"]).take(span)
-        attributes = (self.names["group"], self.names["channel"], ROUTING_KEYS, [SYSTEM])
+        attributes = (self.names["group"], self.names["channel"], ROUTING_KEYS, SYSTEMS, *self.graph.brokers)
         sent_to = self.topic.take(send)
         numbers = span_tables.number_rows(sent_to, *(find_values(self.spans, names).take(span) for names in attributes))
         first = span_tables.find_first_rows(numbers)

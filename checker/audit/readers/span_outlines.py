@@ -17,7 +17,7 @@ from ..arrays import Column, is_valid
 from ..distributed.datasets import concatenate, set_columns
 from ..distributed.partitioning import hash_numbers, hash_strings
 from ..execution import Array
-from .span_conventions import DISPOSITION, OFFSETS, OPERATION_NAME, ROUTING_KEYS
+from .span_conventions import DISPOSITIONS, OFFSETS, OPERATION_NAME, ROUTING_KEYS
 from .span_formats import KINDS, LINE_BITS
 from .span_graph import MAX_ANCESTORS, MAX_SHARING_SPANS, OTHER_SIDE, SpanGraph, merge_duplicates
 from .span_survey import SpanFacts
@@ -132,7 +132,7 @@ def outline_spans(spans: pa.Table, facts: SpanFacts) -> tuple[pa.Table, pa.Table
     own["key"] = pc.coalesce(own["key"], spread_values(rows[keyed], links.pop("key").take(keyed), spans.num_rows))
     processes, process = find_processes(spans, facts)
     examples, example = list_examples(
-        spans, ["failed"], ["error.type", DISPOSITION, OPERATION_NAME, *facts.names["status"]]
+        spans, ["failed"], ["error.type", *DISPOSITIONS, OPERATION_NAME, *facts.names["status"]]
     )
     own |= {name: spans[name] for name in ("address", "kind", "start", "end", "is_zipkin")}
     own |= {

@@ -17,6 +17,7 @@ from decimal import Decimal, InvalidOperation
 from functools import lru_cache
 from typing import Any
 
+from precede.checker.support.decoding import KEEP_BYTES
 from .fields import Record, normalise_name
 from .span_conventions import NO_RESOURCE
 from .span_formats import Link, Span, is_error_code, normalise_id, parse_kind, parse_trace_id
@@ -116,7 +117,7 @@ def _to_hex(value: Any) -> Any:
 
 
 def _to_text(value: Any) -> Any:
-    return value.decode(errors="replace") if isinstance(value, bytes) else value
+    return value.decode(errors=KEEP_BYTES) if isinstance(value, bytes) else value
 
 
 def _decode(value: Any) -> Any:

@@ -10,7 +10,7 @@ A survey does not grow with the number of spans, and surveys of parts can be mer
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -18,17 +18,20 @@ from precede.checker.support.errors import UsageError
 from .fields import FieldLayout, guess_key_field, unknown_field_error
 from .span_conventions import (
     ATTRIBUTES,
+    BROKER_PARTS,
+    BROKERS,
     NO_RESOURCE,
     OFFSETS,
     Attributes,
     find_operation,
     find_value,
     list_attribute_maps,
+    list_spellings,
 )
 from .span_formats import Span
 
 Origin = tuple[tuple[str, str], ...]
-"""The attributes of a span that may name its process, with their values."""
+"""The attributes of a span that may name its process or its broker, with their values."""
 
 
 class Service(NamedTuple):
@@ -60,6 +63,8 @@ class SpanFacts(NamedTuple):
     """Whether the queue of a RabbitMQ consumer is its group. It is not if --field names the group, or none."""
     lacks_resources: bool = False
     """Whether the spans were exported without their resources, and nothing else names a replica."""
+    brokers: Sequence[Sequence[str]] = ()
+    """The `BROKER_PARTS` that have several values. One that some spans merely lack would split a queue in two."""
 
     def find_process(self, attributes: Attributes) -> Process:
         """Return the process of a span with these attributes."""
@@ -84,9 +89,10 @@ class SpanSurvey:
     origins: set[Origin] = field(default_factory=set)
 
     def list_naming_attributes(self) -> list[str]:
-        """Return the attributes that may name a process."""
+        """Return the attributes that may name a process or a broker."""
         meanings = ("process", "namespace", "instance")
-        return [name for meaning in meanings for name in (self.overrides.get(meaning), *ATTRIBUTES[meaning]) if name]
+        named = list_spellings(*filter(None, map(self.overrides.get, meanings)))
+        return [*named, *(name for meaning in meanings for name in ATTRIBUTES[meaning]), *BROKERS]
 
     def add(self, spans: Iterable[Span]) -> SpanSurvey:
         """Add some spans, and return the survey."""
@@ -117,16 +123,23 @@ class SpanSurvey:
             chosen[meaning] = [name for name in usual if name in self.names]
         if "process" in self.overrides:  # that attribute alone tells processes apart; the service still groups them
             chosen |= {"namespace": [], "instance": [], "service": chosen["process"]}
-        chosen["key"] = guess_key_field([name for name in self.messaging_names if isinstance(name, str)])
+        likely_key = guess_key_field([name for name in self.messaging_names if isinstance(name, str)])
+        chosen["key"] = self._list_present(*likely_key)
         for meaning, name in self.overrides.items():
             if meaning not in ATTRIBUTES:
                 meanings = ", ".join(one for one in ATTRIBUTES if one != "sequence")
                 raise UsageError(f"--field {meaning}=... is not for spans; they have {meanings}")
-            if name and name not in self.names:
+            if name and not self._list_present(name):
                 known = (str(one) for one in (*self.messaging_names, *self.names) if one != NO_RESOURCE)
                 raise unknown_field_error(meaning, name, known)
-            chosen[meaning] = [name] if name else []
+            chosen[meaning] = self._list_present(name) if name else []
         return chosen
+
+    def _list_present(self, *names: str) -> list[str]:
+        return [name for name in list_spellings(*names) if name in self.names]
+
+    def _has_several_values(self, names: Sequence[str]) -> bool:
+        return len({find_value(names, dict(origin)) for origin in self.origins} - {None}) > 1
 
     def conclude(self, names: Mapping[str, list[str]] | None = None) -> SpanFacts:
         """Return the facts. `names` comes from `choose_attributes`, by default of this survey. Raises UsageError."""
@@ -141,7 +154,8 @@ class SpanSurvey:
         has_messaging_key = any(name in self.messaging_names for name in names["key"])
         offsets = [name for name in OFFSETS if name in self.names]
         groups_by_queue = "group" not in self.overrides
-        return SpanFacts(names, telling, has_messaging_key, offsets, groups_by_queue, lacks_resources)
+        brokers = list(filter(self._has_several_values, BROKER_PARTS))
+        return SpanFacts(names, telling, has_messaging_key, offsets, groups_by_queue, lacks_resources, brokers)
 
 
 def _find_service(names: Mapping[str, list[str]], attributes: Attributes) -> Service:

@@ -24,14 +24,15 @@ from .fields import guess_key_field, to_string
 from .span_conventions import (
     ATTRIBUTES,
     BATCH_SIZE,
-    CLUSTER,
-    DISPOSITION,
+    BROKERS,
+    DISPOSITIONS,
     OFFSETS,
     OPERATION_ATTRIBUTES,
     PEERS,
     ROUTING_KEYS,
-    SYSTEM,
+    SYSTEMS,
     Attributes,
+    list_spellings,
 )
 from .span_formats import KINDS, LINE_BITS, Link, Span
 
@@ -54,14 +55,14 @@ OPERATION_NAMES = ("", "create", "send", "receive", "process", "settle")
 NO_OPERATION, CREATES, SENDS, RECEIVES, PROCESSES, SETTLES = range(len(OPERATION_NAMES))
 _FLAGS = {"error.type", *PEERS, *OPERATION_ATTRIBUTES}
 """The attributes in which 0 and false count as no value."""
-_USUAL = {SYSTEM, BATCH_SIZE, CLUSTER, DISPOSITION, *_FLAGS, *OFFSETS, *ROUTING_KEYS}.union(*ATTRIBUTES.values())
+_USUAL = {BATCH_SIZE, *SYSTEMS, *BROKERS, *DISPOSITIONS, *_FLAGS, *OFFSETS, *ROUTING_KEYS}.union(*ATTRIBUTES.values())
 _CONVERTED = "otel."
 """Stands for the dropped attributes which show that a span in Zipkin's format comes from OpenTelemetry."""
 
 
 def list_column_attributes(overrides: Mapping[str, str]) -> set[str]:
     """Return the attributes that get a column, given those that --field names."""
-    return _USUAL | {name for name in overrides.values() if name == _make_storable(name)}
+    return _USUAL | {name for name in list_spellings(*overrides.values()) if name == _make_storable(name)}
 
 
 @lru_cache(4096)
@@ -208,7 +209,7 @@ def list_examples(table: pa.Table, fields: Iterable[str], attributes: Iterable[s
 
 def find_operations(table: pa.Table) -> Array:
     """Return the index in `OPERATION_NAMES` of each span's operation."""
-    examples, numbers = list_examples(table, ("kind", "name"), (*OPERATION_ATTRIBUTES, "messaging.system"))
+    examples, numbers = list_examples(table, ("kind", "name"), (*OPERATION_ATTRIBUTES, *SYSTEMS))
     operations = [OPERATION_NAMES.index(span_conventions.find_operation(span)) for span in examples]
     return np.asarray(np.array(operations, np.int8)[numbers])
 

@@ -15,7 +15,8 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
-from .encodings import Line
+from . import journal_entries
+from .encodings import ANSI_COLOUR, Line
 from .failure_fields import LEVEL
 from .fields import (
     PARTITION_NAMES,
@@ -40,7 +41,9 @@ BLANK, OPEN_BLANK = "\0", "\1"
 """What stands for a field in the prose. The second marks a value without quotes, which may go on after it."""
 INNER = "(inner)"
 """The pseudo-field for a value that has the position's name inside a printed object, and was passed over."""
-MESSAGE_FIELDS = ("msg", "message", "@m", "RenderedMessage", "@mt", "MessageTemplate", "log", "textPayload", "event")
+MESSAGE_FIELDS = (
+    "msg", "message", "MESSAGE", "@m", "RenderedMessage", "@mt", "MessageTemplate", "log", "textPayload", "event",
+)  # fmt: skip
 _TIME = re.compile(
     r"(?:\b[IWEF](?P<month>\d\d)(?P<day>\d\d) |(?<![\w:.-]))(?P<time>"  # glog's level, month and day
     r"(?:(?:\d{1,4}[-/.]\d\d?[-/.]\d{1,4}|\d\d?[- ][A-Z][a-z]{2}[- ]\d{4}|[A-Z][a-z]{2} ++\d\d?(?:, \d{4})?)(?:T|,? ))?"
@@ -137,6 +140,7 @@ class Scan:
     conflicts: set[str] = field(default_factory=set)
     line: Line = (0, "")
     sequel: str = ""  # the text that may be a part of the key, or name the topic or the partition
+    has_level: bool = False  # whether a log level stands before it; only that of a warning or an error is a field
 
     @property
     def is_cut_json(self) -> bool:
@@ -176,17 +180,24 @@ def list_sought(words: Vocabulary) -> list[str]:
 
 
 def scan_line(line: Line, words: Vocabulary) -> Scan:
-    """Find all fields of a line. If it has no prose, that may be in a field such as `msg`, with further fields."""
+    """Find all fields of a line. Its prose, or its position, may be in a field such as `msg`, with further fields."""
     text = line[1].translate(_PUNCTUATION)
     for alias in words.aliases:
         text = re.sub(rf"(?i)\b{build_label(alias)}\b", lambda _: words.sought[0], text)
     scan = _scan_text(text, words)
     for _ in range(2):  # a collector may have wrapped the logger's record
         name = next((name for name in MESSAGE_FIELDS if isinstance(scan.fields.get(name), str)), None)
-        if name is None or name in words.sought or list_words(scan.rest) or scan.is_cut_json:
+        if name is None or name in words.sought or scan.is_cut_json:
             break
-        inner = _scan_text(scan.fields.pop(name).strip(), words)
-        outer = {name: value for name, value in scan.fields.items() if value not in STANDARD_STREAMS}
+        message = ANSI_COLOUR.sub("", scan.fields[name])
+        inner = _scan_text(message.strip(), words)
+        if name == journal_entries.MESSAGE:  # the numbers of the journal around it would resemble positions
+            line = line[0], message
+        if list_words(scan.rest):  # such as the prefix of syslog
+            if scan.find(words.sought[0]) or not inner.find(words.sought[0]):
+                break
+            inner.rest = f"{scan.rest} {inner.rest}"
+        outer = {one: value for one, value in scan.fields.items() if one != name and value not in STANDARD_STREAMS}
         scan = replace(inner, fields=inner.fields | outer, conflicts=scan.conflicts | inner.conflicts)
     if not scan.find(words.sought[0]):  # as in {"body": "msg no. 6"}
         for text in [value for name, value in scan.fields.items() if isinstance(value, str) and is_in_payload(name)]:
@@ -216,9 +227,10 @@ def _scan_text(text: str, words: Vocabulary) -> Scan:
         prefix[TIMESTAMP], rest = find_time(rest)
     scan = Scan(rest, {name: value for name, value in prefix.items() if value})
     level = _LEVEL.search(re.split(r'[={"]', text[:MAX_PREFIX_LENGTH], maxsplit=1)[0])
+    scan.has_level = bool(level)
     if level and level.lastgroup:
         scan.fields[LEVEL] = level.lastgroup
-    _take_objects(scan)
+    _take_objects(scan, words.encoding)
     if scan.is_cut_json:
         return scan
     if words.is_lenient:  # in "version for orders: 7", the phrase may name what the position counts within
@@ -237,7 +249,7 @@ def _scan_text(text: str, words: Vocabulary) -> Scan:
     return scan
 
 
-def _take_objects(scan: Scan) -> None:
+def _take_objects(scan: Scan, encoding: str) -> None:
     """Move the fields of each JSON object from the text to `scan`. Those of a payload are named "payload.inner"."""
     start = 0
     for _ in range(MAX_OBJECTS):
@@ -246,7 +258,11 @@ def _take_objects(scan: Scan) -> None:
         start = match.end() + 1
         with suppress(ValueError, RecursionError):
             record, end = json.JSONDecoder().raw_decode(scan.rest, match.end())
-            for name, value in flatten_record({match["name"]: record} if match["name"] else record).items():
+            if journal_entries.RECEIVED_AT in record:
+                record = journal_entries.convert_entry(record, encoding)
+            elif match["name"]:
+                record = {match["name"]: record}
+            for name, value in flatten_record(record).items():
                 scan.add(name, value)
             scan.rest, start = f"{scan.rest[: match.start()]}{BLANK}{scan.rest[end:]}", match.start()
 

@@ -10,21 +10,25 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
+from precede.checker.support.decoding import KEPT_BYTE, has_kept_bytes
 from ..tables import DELIVER, KIND_NAMES, OTHER, RECEIVE, SEND, shorten
 from .container_lines import CUT_SHORT
-from .encodings import DAMAGE, Line
-from .failure_fields import LEVEL, Outcome, has_outcome_name, is_error_field, is_level_field, read_outcome
+from .encodings import DAMAGE, UNDECODED, Line
+from .failure_fields import ALARM, LEVEL, Outcome, has_outcome_name, is_error_field, is_level_field, read_outcome
 from .fields import LINE, STATEMENT, STATEMENT_KIND, TEMPLATE, FieldLayout, Record, normalise_name, to_string
+from .journal_entries import restore_message
 from .records import Entry, Skipped, pass_over, skip_line
 from .sequence_fields import has_record_mark, is_offset, to_group_name
 from .text_fields import BLANK, MESSAGE_FIELDS, Scan, build_label, list_sought, list_words, scan_line
 from .text_templates import Statement, Templates, read_statement
-from .vocabulary import TEXT_VERBS, Vocabulary
+from .vocabulary import CONFIRMATIONS, MAX_SCANNED_LENGTH, TEXT_VERBS, Vocabulary
 
 MAX_RECORD_LINES = 200
 _PARSED_VALUE = r"[\w:./-]*\w"
 _FIELD_LINE = re.compile(r"\s+(?:[\"']?[\w.@-]+[\"']?(?:: | ?=)|[}\]])")  # an indented field, or a closing bracket
 _BETWEEN_ITEMS = re.compile(r"(?<=[})\]]),? ?(?=[\w.]*+[{(\[])")
+_CUT_VALUE = re.compile(rf"{BLANK}[.:/-]?{KEPT_BYTE.pattern}")
+"""Matches a field whose value has ended early, at a byte that does not decode."""
 _RELEASE = r"v?\d++\.\d\d?\.\d"  # as in "Kafka version: 3.6.1"
 _NO_OFFSETS = (" -1", " -1001")  # what Kafka's clients for Java and C log while they have no offset
 
@@ -61,9 +65,12 @@ class TextReader:
     def read_entries(self, lines: Iterable[Line]) -> Iterator[Entry]:
         """Parse each line, and each record that is printed over several lines, into an entry."""
         for scan, statement, skipped in _parse(_scan_lines(lines, self.words), self.spread, self.words):
-            may_report_failure = statement.wording not in self.templates.harmless
+            is_known = statement.wording in self.templates.harmless
+            may_report_failure = not (is_known or _is_routine(scan, statement, self.words))
             if skipped is None:
                 yield scan.line[0], ({LEVEL: "warning"} if may_report_failure else {}) | self._build(scan, statement)
+            elif skipped.reason and has_kept_bytes(scan.line[1]):
+                yield scan.line[0], Skipped(UNDECODED)
             elif may_report_failure and not skipped.reason:
                 yield scan.line[0], skipped._replace(may_report_failure=True)
             else:
@@ -101,6 +108,20 @@ class TextReader:
         return len(block) if block and _is_one_record(block, self.words) and not _is_closed(block) else 0
 
 
+def _is_routine(scan: Scan, statement: Statement, words: Vocabulary) -> bool:
+    """Return whether a line with unknown words still reports no failure, by the user's word or by its own level.
+
+    A low level does not excuse a word such as "retrying", or unknown words about a certain record. Nor does it
+    suffice to turn a possible retry into a violation, so it counts only if repeats are allowed.
+    """
+    if ALARM.search(scan.line[1], 0, MAX_SCANNED_LENGTH):
+        return False
+    levels = [read_outcome(name, to_string(value)) for name, value in scan.fields.items() if is_level_field(name)]
+    has_low_level = max(levels) == Outcome.SUCCESS if levels else scan.has_level
+    is_about_record = scan.find(words.sought[0]) and statement.verb not in CONFIRMATIONS
+    return statement.kind == OTHER or (words.allows_repeats and has_low_level and not is_about_record)
+
+
 def spell_prose(record: Record) -> str:
     """Return the words in the wording of a record."""
     return " ".join(list_words(re.split(r"[|\t]", record[STATEMENT])[0]))
@@ -130,7 +151,8 @@ def _hides_streams(scans: Sequence[Scan], records: Sequence[Scan], words: Vocabu
 
 def _scan_lines(lines: Iterable[Line], words: Vocabulary) -> Iterator[Scan]:
     """Yield a scan for each line, each object that is printed over several, and each record of a batch in a line."""
-    for block in _group(lines, _is_below):
+    restored = ((number, restore_message(text, words.encoding)) for number, text in lines)
+    for block in _group(restored, _is_below):
         joined = " ".join(text.strip() for _, text in block)
         is_whole = _is_closed(block) or joined.count("{") == joined.count("}") or not block[0][1].rstrip().endswith("{")
         if len(block) > 1 and is_whole and _is_one_record(block, words):
@@ -278,7 +300,7 @@ def _skip(scan: Scan, statement: Statement, words: Vocabulary) -> Skipped | None
         return Skipped(f"a damaged record: {shorten(text.strip())}")
     if is_unwanted or is_unread:
         may_count = is_unread and (not statement.verb or statement.kind in (RECEIVE, DELIVER))
-        if may_count and (reason := _explain_unread(text, name)):
+        if may_count and (reason := _explain_unread(KEPT_BYTE.sub("0", text), name)):
             return Skipped(reason)
         skipped = pass_over(text, words)
         if statement.kind == OTHER:
@@ -288,6 +310,8 @@ def _skip(scan: Scan, statement: Statement, words: Vocabulary) -> Skipped | None
     levels = [read_outcome(n, to_string(value)) for n, value in scan.fields.items() if is_level_field(n)]
     if Outcome.FAILURE in levels and list_words(scan.rest) and not (statement.verb or "").endswith("ed"):
         return Skipped(None, may_report_failure=True, text=text, position=position)
+    if has_kept_bytes(text) and (_CUT_VALUE.search(scan.rest) or not all(map(scan.find, words.sought))):
+        return Skipped(UNDECODED)
     conflicting = (one for one in words.sought if scan.find(one) in scan.conflicts)
     if twice := next(conflicting, None):
         return Skipped(f"`{shorten(twice)}` occurs twice, as `{shorten(scan.get(twice) or '')}` and otherwise")

@@ -14,6 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from precede.checker.spark.remote_files import LogPath, RemoteFolder, locate
+from precede.checker.support.decoding import UTF8
 from precede.checker.support.errors import EnvironmentProblem
 from . import encodings
 from .detection import ReadOptions
@@ -88,7 +89,7 @@ def _count_added_files(table: str, log_folder: str) -> Counter[str] | None:
     added: set[str] = set()
     commits = (file for file in _list_log_files(table, [log_folder]) if _COMMIT_NAME.fullmatch(file.name))
     try:
-        for _, text in (block for commit in commits for block in encodings.read_blocks(commit)):
+        for _, text in (block for commit in commits for block in encodings.read_blocks(commit, UTF8)):
             if _OTHER_CHANGE.search(text):
                 return None
             added.update(_ADDED_PATH.findall(text))

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from unicodedata import normalize
 
+from precede.checker.support.decoding import UTF8
 from ..tables import DELIVER, OTHER, RECEIVE, SEND
 
 _VERBS = {
@@ -69,6 +70,12 @@ class Vocabulary:
     """The field of a line of text that has its partition; "" if there is none, or positions count across partitions."""
     is_lenient: bool = False
     """Whether doubtful forms give a position, such as `orders/0:7`. That is so only in a log that has no plain one."""
+    has_key: bool = False
+    """Whether the user has named the key. A field that only looks like one is not used."""
+    allows_repeats: bool = False
+    """Whether the user expects repeats, as after a rebalance."""
+    encoding: str = UTF8
+    """The codec of the logs that have no byte-order mark, and of the bytes that a collector has wrapped."""
 
     @property
     def selects_lines(self) -> bool:

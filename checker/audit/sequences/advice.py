@@ -26,7 +26,7 @@ from ..readers.fields import to_string
 from ..readers.sequence_fields import is_offset
 from ..readers.text_templates import is_redelivery_mark
 from ..readers.times import parse_times
-from ..readings import Choice, require_agreement
+from ..readings import Choice, ask_lines_or_times, require_agreement
 from ..tables import shorten
 from .grouping import (
     CONSUMER_MEANINGS,
@@ -46,7 +46,7 @@ MAX_TRIED_FIELDS = 3
 """Of each sort. A trial takes some hundredths of a second, and the likeliest fields come first."""
 MIN_EPOCH_TIME = 1e9
 """A field without the name of a time is taken for one only if its values are dates since 2001, in any unit."""
-ORDER_QUESTION = "the answer depends on whether the newest record comes first; choose a command below"
+ORDER_DOUBT = "the answer depends on whether the newest record comes first"
 TOPICS_QUESTION = (
     "the offsets lie as far apart as those of several topics, and the log names no topic; audit each topic alone"
 )
@@ -117,6 +117,9 @@ def compare_alternatives(
     with suppress(PrecedeError, OSError):  # the audit itself is finished, and stands without advice
         sample = Sample.of_lines(logs[0], first_lines) if first_lines else read_sample(logs)
         for trial, advice in _Search(outcome, configure, sample).list_alternatives():
+            if trial.variant.order and outcome.verdict == Verdict.VIOLATED:  # even a violation has other findings
+                order = ask_lines_or_times(ORDER_DOUBT, trial.outcome.time_field, **trial.variant.list_changes())
+                return replace(outcome, choice=order, is_contested=True), None
             if not (_rises(trial.outcome) and (choice := _ask(outcome, trial))):
                 alternative = advice
                 break
@@ -158,12 +161,7 @@ def _may_mix_topics(outcome: SequenceOutcome) -> bool:
 def _ask(outcome: SequenceOutcome, trial: _Trial) -> Choice | None:
     """Return the choice between a violation and a trial in which the positions rise; None if that is no reading."""
     changes = trial.variant.list_changes()
-    if outcome.verdict != Verdict.VIOLATED:
-        return None
-    if trial.variant.order:
-        by_lines = {"the lines are in order": {"order": "lines"}}
-        return Choice(ORDER_QUESTION, {"the newest record comes first": changes, **by_lines})
-    if not _may_hide_streams(outcome):
+    if outcome.verdict != Verdict.VIOLATED or not _may_hide_streams(outcome):
         return None
     own, other = outcome.grouping, trial.outcome.grouping
     stated = {"channel": ""} | {meaning: name for name, meaning in own.items() if meaning == "channel"}
@@ -179,16 +177,17 @@ def describe_groupings(outcome: SequenceOutcome, alternative: Alternative | None
     return {"grouping": list(outcome.grouping), "alternative": alternative._asdict() if alternative else None}
 
 
-def only_falls(counts: SequenceCounts) -> bool:
-    """Return whether each position is lower than the one before it in its group, as far as the examples show."""
-    if not counts.findings[REGRESSION] == counts.pairs > 1:
+def mostly_falls(counts: SequenceCounts) -> bool:
+    """Return whether most positions are lower than the one before in their group, as far as the examples show."""
+    if counts.findings[REGRESSION] <= max(1, counts.pairs // 2):
         return False
     regressions = [example for example in counts.examples if example.kind == REGRESSION]
     ranks, _ = rank_positions(pa.chunked_array([[example.value for example in regressions]], pa.string()))
     groups = defaultdict(list)
     for example, rank in zip(regressions, ranks, strict=True):
         groups[example.consumer, example.stream, example.key].append(rank)
-    return all(first > second for group in groups.values() for first, second in pairwise(group))
+    falls = [first > second for group in groups.values() for first, second in pairwise(group)]
+    return 2 * sum(falls) >= len(falls)
 
 
 def _count_faults(outcome: SequenceOutcome) -> int:
@@ -213,12 +212,12 @@ class _Search:
     def list_alternatives(self) -> Iterator[_Found]:
         """Yield the alternatives, the likeliest first.
 
-        A log whose positions only fall is sorted by time. Otherwise leaving out a guessed field may fill all gaps, or
-        one more field in the key may remove most faults.
+        A log whose positions mostly fall is sorted by time. Leaving out a guessed field may fill all gaps, or one more
+        field in the key may remove most faults.
         """
-        if only_falls(self.base.counts):
+        if mostly_falls(self.base.counts):
             yield from self._sort_by_times()
-        elif _count_faults(self.base):
+        if _count_faults(self.base):
             yield from self._fill_gaps()
             yield from self._add_keys()
         elif self.outcome.verdict == Verdict.VIOLATED and _may_hide_streams(self.outcome):
@@ -341,16 +340,19 @@ class _Search:
     # Another order
 
     def _sort_by_times(self) -> Iterator[_Found]:
-        """A log whose positions only fall probably has its newest record first. Any time in it can undo that."""
-        if self.outcome.rules.order:
+        """A log whose positions mostly fall probably has its newest record first. Any time in it can undo that."""
+        if self.outcome.rules.order or self.outcome.by_time:  # the audit itself has tried the times
             return
         known = self.outcome.time_field
         variants = [Variant(order="time")] if known else []
         for name in list(filter(self._holds_times, self._list_free_fields()))[:MAX_TRIED_FIELDS]:
             variants.append(Variant(fields=(f"time={name}",), order="time"))
         for trial in self._try(variants):
-            if _rises(by_time := trial.outcome):
-                result = f"{by_time.describe_rise()} in the order of `{shorten(by_time.time_field or 'time')}`"
+            by_time = trial.outcome
+            is_better = by_time.counts.is_newest_first and _count_faults(by_time) < _count_faults(self.base)
+            if _rises(by_time) or is_better:
+                result = by_time.describe_rise() if _rises(by_time) else "fewer records are out of place"
+                result += f" in the order of `{shorten(by_time.time_field or 'time')}`"
                 yield self._describe(trial, result, "the newest record comes first")
 
     def _holds_times(self, name: str) -> bool:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -27,6 +28,7 @@ from .rules import SequenceCounts, SequenceRules, UnusableValue, may_be_retry
 
 def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
     """Check `RECORDS` rows, which may be in any order. Raises UsageError if gaps cannot be sought."""
+    rules = rules.adapt_to_export(partial(_measure_fall, table))
     order = ["time", "file", "line"] if rules.order == "time" else ["file", "line"]
     if rules.merges:
         table = _merge_files(table, rules)
@@ -53,6 +55,14 @@ def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
         counts.first_unusable = UnusableValue(**first)
     run_query(counts, usable, compared, _summarise(compared)._replace(has_prefixes=has_prefixes), rules)
     return counts
+
+
+def _measure_fall(table: pa.Table, group: Sequence[str]) -> int:
+    """See `SequenceRules.adapt_to_export`."""
+    rows = table.select(["file", "line", "time", *group])
+    rows = rows if _is_in_line_order(rows) else rows.sort_by("line")
+    ends = rows.group_by(["file", *group], use_threads=False).aggregate([("time", "first"), ("time", "last")])
+    return int(np.nansum(np.sign(ends["time_first"].to_numpy() - ends["time_last"].to_numpy())))
 
 
 def _merge_files(table: pa.Table, rules: SequenceRules) -> pa.Table:

@@ -19,7 +19,7 @@ from ..follow.rivals import MAX_LOOSE_TABLES
 from ..follow.stream import add_parser_shape, decode_lines, list_unread_readings, parse_lines
 from ..readers import detection
 from ..readers.detection import NDJSON, PRINTED_OBJECT, SAMPLE_LINES, LogFormat, ReadOptions
-from ..readers.encodings import Line
+from ..readers.encodings import OTHER_ENCODING, WRONG_ENCODING, Line
 from ..readers.fields import FieldLayout, unknown_field_error
 from ..readers.json_documents import DOCUMENT_START
 from ..readers.late_fields import LateFields
@@ -66,8 +66,9 @@ def follow_sequences(
     reported: set[SequenceFinding] = set()  # in the first lines, which may be checked again
     parser, monitors = _LineParser(name, reading), _Interpretations(SequenceMonitor(rules, window, report))
     outcome, reasons = SequenceOutcome(rules, monitors.main.counts, [name]), []
+    batches = filter(None, decode_lines(chunks, name, reading.encoding))
     try:
-        for lines in chain(filter(None, decode_lines(chunks, name)), [[]]):  # no lines: the end of the log
+        for lines in chain(batches, [[]]):  # no lines: the end of the log
             if (lines or parser.pending) and (events := parser.parse(lines, is_last=not lines)):
                 if parser.has_restarted:
                     monitors = _Interpretations(SequenceMonitor(rules, window, report))
@@ -93,6 +94,7 @@ def follow_sequences(
     outcome.grouping = list_grouping_fields([log.form.layout], has_key=bool(rules.key))
     outcome.key_field = find_likely_key([log], rules)
     outcome.survey = LogSurvey([log], reading, [parser.stats])
+    outcome.is_contested = parser.stats.has_undecoded_fields
     outcome = compare_rivals(outcome, monitors.get_wider_counts)
     outcome, alternative = compare_alternatives(outcome, configure, None, parser.first_lines)
     templates = describe_templates(outcome, configure(Variant()).command)
@@ -199,6 +201,8 @@ class _LineParser:
     def require_fields(self) -> None:
         """Raise UsageError if there were lines, but without the field of --sequence or --key."""
         for meaning in self._list_missing() if self.sample else ():
+            if all(line == OTHER_ENCODING for _, line in self.sample):
+                raise UsageError(f"{self.name}: {WRONG_ENCODING}")
             known = list_known_fields(self.form.layout) if self.form else ()
             raise unknown_field_error(meaning, self.reading.fields[meaning], known)
 

@@ -17,7 +17,7 @@ from ..tables import SEND, format_option, shorten
 from .check import check_records
 from .extents import group_extents, may_have_gap
 from .outcome import SequenceOutcome
-from .records import select_records
+from .records import STREAM_CAUSES, select_records
 from .rules import GAP, UNDECIDED, SequenceRules
 
 MAX_TEMPLATES = 8
@@ -33,7 +33,8 @@ def describe_templates(outcome: SequenceOutcome, command: str) -> dict[str, Any]
     """
     texts = outcome.fields.texts
     is_open = outcome.verdict == Verdict.INCOMPLETE and not outcome.is_contested
-    if not (texts and outcome.rules.has_statements and is_open):
+    lacks_positions = outcome.counts.first_unusable and not outcome.counts.records  # no choice would mend that
+    if lacks_positions or not (texts and outcome.rules.has_statements and is_open):
         return None
     file = min(texts, key=lambda file: all(one.file != file for one in outcome.counts.examples))
     form, by_template = texts[file], defaultdict(list)
@@ -53,15 +54,20 @@ def describe_templates(outcome: SequenceOutcome, command: str) -> dict[str, Any]
         items.append(item | {"excluded": _quote(by_template[worst]) if options else None})
     # Unless the templates disagree, the doubt is about the lines that were taken for sends or receipts.
     has_steps = not outcome.rests_on_templates and outcome.unfiltered
+    lacking = [meaning for cause, meaning in STREAM_CAUSES.items() if outcome.counts.left_out[cause]]
+    ignored = [*lacking, *(["kind"] if has_steps else [])]
     differ = len({record[TEMPLATE] for _, record in form.statements}) > 1 and TEMPLATE not in form.layout.words.sought
     return {
         "file": outcome.files[file],
         "first_line": form.statements[0][0],
         "last_line": form.statements[-1][0],
         "count": len(templates),
-        "as_one_stream": f"{command}{' --field kind=' if has_steps else ''} --field text=",
+        "as_one_stream": " --field ".join([command, *(f"{meaning}=" for meaning in ignored), "text="]),
+        "have_same_fields": not lacking,
         "items": items,
-        "as_separate_streams": f"{command} {format_option('--field', f'group={TEMPLATE}')}" if differ else None,
+        "as_separate_streams": f"{command} {format_option('--field', f'group={TEMPLATE}')}"
+        if differ and not lacking
+        else None,
     }
 
 
@@ -74,19 +80,23 @@ def format_templates(templates: dict[str, Any]) -> Iterator[str]:
     """Yield the lines of a report for the result of `describe_templates`."""
     first, last = templates["first_line"], templates["last_line"]
     yield f"{counted(templates['count'], 'template')} in lines {first:,} to {last:,}"
-    yield f"if all are records of one stream: {templates['as_one_stream']}"
+    as_one_stream = f"if all are records of one stream: {templates['as_one_stream']}"
+    if templates["have_same_fields"]:
+        yield as_one_stream
     for item in templates["items"]:
         yield f"  {item['number']}. {counted(item['lines'], 'line')}, such as: {item['example']}"
         yield f"     alone: {item['alone']}"
         if item["command"]:
             yield f"     if only these count, and none such as `{item['excluded']}`: {item['command']}"
+    if not templates["have_same_fields"]:
+        yield as_one_stream
     if templates["as_separate_streams"]:
         yield f"if lines that differ are separate streams: {templates['as_separate_streams']}"
 
 
 def _check_alone(lines: Sequence[tuple[int, Record]], form: LogFormat, rules: SequenceRules) -> str:
     """Return the result for the lines of one template, in their order."""
-    rules = rules._replace(ignored_causes=("sends", "no_partition", "no_topic"), order=None)
+    rules = rules._replace(ignored_causes=("sends", *STREAM_CAUSES), order=None)
     events = build_events_table(lines, form.layout, 0, "")
     counts = check_records(select_records(events, rules, ())[0], rules)
     for one in counts.examples[:1] if counts.count_disorder(rules.allow_repeats) else ():

@@ -26,13 +26,13 @@ from ..readers.fields import is_partition
 from ..readers.read_stats import LogSurvey
 from ..readers.sequence_fields import UNNAMED_CONSUMER, is_counter, is_log_position
 from ..readers.sources import Log
-from ..readings import Choice
+from ..readings import Choice, ask_lines_or_times
 from ..tables import format_option, list_some, shorten
 from .extents import MAX_EXTENTS, group_extents, may_have_gap
 from .field_summary import FieldSummary
 from .grouping import KEY_MEANINGS, describe_grouping
 from .positions import explain_unusable, parse_position
-from .records import LEFT_OUT
+from .records import LEFT_OUT, STREAM_CAUSES
 from .rules import (
     GAP,
     MAX_EXAMPLES,
@@ -59,6 +59,13 @@ UNDECIDED_HINTS = {
     "if all are its records, or else choose with --deliver WORD --other WORD",
 }
 """The reason for incomplete if findings are undecided, by what the guessed groups join."""
+PAST_MIDNIGHT = Choice(
+    "the times have no date, and may pass midnight; give --order lines, with the oldest file first", {}
+)
+UNSORTED_TIES = (
+    "and the log has the newest first, but not among these; name a finer time with --field time=NAME, or export the "
+    "oldest first"
+)
 SELECTED_LINES_HINT = (
     "the answer depends on whether the lines of --deliver are one stream, since they differ in other words or values; "
     "give --field text= if they are"
@@ -118,6 +125,8 @@ class SequenceOutcome:
     time_field: str | None = None  # the field with the times of the records, be they the consumer's or the producer's
     by_time: SequenceCounts | None = None
     """If the times contradict the lines: the counts in the order of the times, unless the log was too long for that."""
+    by_lines: SequenceCounts | None = None
+    """If the log is violated in both orders, and `counts` are those by the times: the counts by the lines."""
     unfiltered: SequenceCounts | None = None
     """The counts with the records that only seem to be failures, sends or receipts; None if that cannot matter."""
     detailed: SequenceCounts | None = None
@@ -130,7 +139,7 @@ class SequenceOutcome:
     survey: LogSurvey | None = None  # how much of each log was read
     choice: Choice | None = None  # if the answer depends on the reading
     is_violated_if_joined: bool = False  # whether the choice's command for one log is known to find a violation
-    is_contested: bool = False  # whether that alone stands in the way of a verdict
+    is_contested: bool = False  # whether that alone, or a field that does not decode, stands in the way of a verdict
 
     @property
     def _gaps_rest_on_guess(self) -> bool:
@@ -266,6 +275,12 @@ class SequenceOutcome:
         """Whether --deliver selects the lines of some text."""
         return any(form.layout.words.selects_lines for form in self.fields.texts.values())
 
+    @property
+    def _has_several_templates(self) -> bool:
+        """Whether the user may still choose among the templates of a text."""
+        is_open = self.rules.has_statements and not self.has_selection
+        return is_open and any(len(text.candidates) > 1 for text in self.rules.templates)
+
     def _list_grouping_reasons(self) -> list[str]:
         """Return the reasons for incomplete if the answer depends on which records share a numbering."""
         rules, counts = self.rules, self.counts
@@ -339,31 +354,29 @@ class SequenceOutcome:
         elif counts.left_out["failure_lines"] or self._may_have_failed_afterwards:
             yield f"some lines report a failure, so a repeat may be a retry that came too late; {remedy}"
 
-    def _list_order_reasons(self) -> list[str]:
-        """Return a reason for incomplete if the order of the lines and that of the times give different answers."""
+    def ask_for_order(self) -> Choice | None:
+        """Return a choice if the order of the lines and that of the times give different answers."""
         counts, by_time = self.counts, self.by_time
         if not counts.has_contrary_times and not counts.may_pass_midnight:
-            return []
+            return None
         if counts.may_pass_midnight or (by_time and by_time.may_pass_midnight):
-            return ["the times have no date, and may pass midnight; give --order lines, with the oldest file first"]
-        hint = (
-            "give --order lines if the consumer took the records in the order of the lines, or --order time if "
-            f"`{shorten(self.time_field or 'time')}` says when it took them"
-        )
+            return PAST_MIDNIGHT
         if by_time is None:
-            return [f"the times contradict the order of the lines; {hint} (without --follow)"]
+            return ask_lines_or_times("the times contradict the order of the lines", self.time_field)
         # Name one regression that only one of the two orders has.
         if self._regressions_rest_on_order:
             having, lacking, examples = "lines", "times", counts.examples
         elif not counts.findings[REGRESSION]:
             having, lacking, examples = "times", "lines", by_time.examples
         else:
-            return []
-        return [
-            f"in the order of the {having}, but not in that of the {lacking}, {self.format_finding(one)}; {hint}"
-            for one in examples
-            if one.kind == REGRESSION or (one.kind == UNDECIDED and not counts.findings[UNDECIDED])
-        ][:1]
+            return None
+        for one in examples:
+            if one.kind == REGRESSION or (one.kind == UNDECIDED and not counts.findings[UNDECIDED]):
+                doubt = f"in the order of the {having}, but not in that of the {lacking}, {self.format_finding(one)}"
+                if any(log.form.layout.guesses_dates for log in self.sources):
+                    return Choice(f"{doubt}; write the dates as YYYY-MM-DD, or give --order lines", {})
+                return ask_lines_or_times(doubt, self.time_field)
+        return None
 
     def _list_filter_reasons(self) -> list[str]:
         """Return a reason for incomplete if the records that a guess left out change the answer.
@@ -430,12 +443,16 @@ class SequenceOutcome:
     def list_incomplete_reasons(self) -> list[str]:
         """Return the reasons why not everything was checked, each with its remedy."""
         counts = self.counts
+        if self.is_contested and self.survey and (undecoded := self.survey.list_decoding_reasons()):
+            return undecoded
         reasons = [self.choice.reason] if self.choice and self.is_contested else []
         reasons += [*self.unread_reasons, *self._list_grouping_reasons()]
-        reasons += [*self._list_order_reasons(), *self._list_filter_reasons()]
+        reasons += [order.reason] if (order := self.ask_for_order()) else []
+        reasons += self._list_filter_reasons()
         reasons += [*self._list_failure_reasons(), *self._list_identity_reasons()]
         if counts.has_equal_times:
-            reasons.append(f"records with different positions have the same time, {NO_ROW_ORDER}")
+            remedy = UNSORTED_TIES if counts.is_newest_first else NO_ROW_ORDER
+            reasons.append(f"records with different positions have the same time, {remedy}")
         reasons += self._list_left_out_reasons()
         if self.rules.gaps and self.shared_positions and not (counts.undecided_by or self.is_contested):
             reasons.append(
@@ -459,6 +476,8 @@ class SequenceOutcome:
                 remedy = f"`{shorten(first.value)}` ({location}) {explain_unusable(first.value, self.rules.field)}"
             if cause == "untimed" and self.fields.has_parser:
                 remedy = "give (?<time>...) in --parser, or --order lines"
+            if cause in STREAM_CAUSES and self._has_several_templates:
+                remedy = "say which lines count, with --deliver WORD --other WORD"
             if left_out[cause]:
                 yield f"{LEFT_OUT[cause]}: {left_out[cause]:,}; {remedy}"
         if sum(left_out[cause] for cause in MAJORITY_HINTS) > counts.records:
@@ -562,7 +581,14 @@ class SequenceOutcome:
         return assumed
 
     def _list_assumptions_of_violation(self) -> Iterator[str]:
-        kinds = self.violating_kinds
+        kinds, by_time = self.violating_kinds, self.by_time
+        times = f"`{shorten(self.time_field or 'time')}`"
+        if self.by_lines:
+            regressions = counted(self.by_lines.findings[REGRESSION], "regression")
+            yield f"that is in the order of {times}, and the lines have {regressions} (--order lines)"
+        elif REGRESSION in kinds and by_time and by_time.findings[REGRESSION] < self.counts.findings[REGRESSION]:
+            regressions = counted(by_time.findings[REGRESSION], "regression")
+            yield f"that is in the order of the lines, and {times} has {regressions} (--order time)"
         if GAP in kinds:  # an unread line may have the missing position
             yield from describe_unread_lines(self.logs)
         if REGRESSION in kinds and self.has_forgotten_positions:

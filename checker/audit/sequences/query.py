@@ -90,16 +90,27 @@ def run_query(
         rows = compared.scan([*rules.group_columns, "file"], {"highest": "position", "latest": "time"}, by=["line"])
         falls = (rows["time"] < rows["latest"], rows["position"] < rows["highest"])
         counts.falling_times, counts.falling_positions = rows.sum(*(~rows["is_first"] & fall for fall in falls))
+    counts.is_newest_first = rules.is_newest_first
+    if rules.is_newest_first and counts.has_equal_times:
+        counts.has_equal_times = not _lists_ties_in_reverse(compared, rules)
     if rules.merges:  # only the equal times of different files have no order
         rows = compared.scan([*rules.group_columns, "time"], {"last_file": "file"})
         counts.has_equal_times = any(rows.sum(~rows["is_first"] & (rows["file"] != rows["last_file"])))
     if rules.gaps:
         records, widest = compared if "key" in rules.gap_columns else usable, drop_prefix(rules.gap_columns)
-        _find_gaps(counts, records, widest if summary.has_prefixes else rules.gap_columns)
+        _find_gaps(counts, records, widest if summary.has_prefixes else rules.gap_columns, rules.max_listed)
         if rules.has_statements or summary.has_prefixes:
             for one in records.list_ranges(rules.extent_columns, widest, MAX_EXTENTS):
                 lowest, highest = int(one["lowest"]), int(one["highest"])
                 counts.extents.append(Extent.of(one, lowest, highest, has_gap=highest - lowest >= one["size"]))
+
+
+def _lists_ties_in_reverse(records: Rows, rules: SequenceRules) -> bool:
+    """Return whether the records of a group with one time are in one file, whose lines have the highest first."""
+    maxima = {"highest": "position", "least_line": "negated_line", "last_file": "file"}
+    rows = records.assign(negated_line=-records["line"]).scan([*rules.group_columns, "time"], maxima)
+    is_misplaced = (rows["negated_line"] < rows["least_line"]) | (rows["file"] != rows["last_file"])
+    return not any(rows.sum(~rows["is_first"] & (rows["position"] > rows["highest"]) & is_misplaced))
 
 
 def _compare_clocks(counts: SequenceCounts, records: Rows, rules: SequenceRules) -> None:
@@ -251,14 +262,15 @@ def _classify(counts: SequenceCounts, related: Sequence[tuple[Comparison, Rows]]
         cases = [case for case in kinds if kinds[case] == kind and totals[case]]
         if cases:
             counts.findings[kind] = sum(totals[case] for case in cases)
-            _add_examples(counts, kind, findings.where(_is_among(findings["case"], cases)), has_keys=bool(rules.key))
+            own = findings.where(_is_among(findings["case"], cases))
+            _add_examples(counts, kind, own, rules.max_listed, has_keys=bool(rules.key))
 
 
 def _is_among(column: Values, values: Iterable[int]) -> Values:
     return reduce(or_, (column == value for value in values))
 
 
-def _find_gaps(counts: SequenceCounts, records: Rows, group: Sequence[str]) -> None:
+def _find_gaps(counts: SequenceCounts, records: Rows, group: Sequence[str], limit: int) -> None:
     """Count the gaps. In the order of the positions, the running maximum is the position before."""
     rows = records.scan(group, {"previous": "position", "previous_number": "number"}, by=["position"])
     missing = rows["number"] - rows["previous_number"] - 1
@@ -268,13 +280,15 @@ def _find_gaps(counts: SequenceCounts, records: Rows, group: Sequence[str]) -> N
         counts.findings[GAP] = size
         records = records.narrow(gaps, group, ["position", "previous"])
         gaps = gaps.restore(records).look_up("other", records, group, "previous")
-        _add_examples(counts, GAP, gaps, has_keys="key" in group)  # otherwise the key of a missing record is unknown
+        _add_examples(counts, GAP, gaps, limit, has_keys="key" in group)  # else the key of a missing record is unknown
 
 
-def _add_examples(counts: SequenceCounts, kind: str, findings: Rows, has_keys: bool) -> None:
+def _add_examples(counts: SequenceCounts, kind: str, findings: Rows, limit: int, has_keys: bool) -> None:
     counts.keys[kind] = findings.list_keys(MAX_KEYS) if has_keys else []
-    for record, other in findings.list_pairs("other", MAX_EXAMPLES):
-        counts.examples.append(build_finding(kind, record if has_keys else record | {"key": None}, other))
+    pairs = findings.list_pairs("other", limit)
+    listed = [build_finding(kind, record if has_keys else record | {"key": None}, other) for record, other in pairs]
+    counts.listed += listed
+    counts.examples += listed[:MAX_EXAMPLES]
 
 
 def build_finding(kind: str, record: dict[str, Any], other: dict[str, Any]) -> SequenceFinding:

@@ -41,6 +41,8 @@ LEFT_OUT = {
     "keyless": "records without the key",
 }
 """Why an event is not compared. It is counted under the first cause that applies."""
+STREAM_CAUSES = {"no_partition": "partition", "no_topic": "channel", "no_group": "group"}
+"""The meaning of the field that a record lacks, for these causes."""
 HOUR = "hour "
 """Begins further keys of the same counter, which are no causes: the hours that occur in times without a date."""
 

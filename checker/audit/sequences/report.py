@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+import pyarrow as pa
 from rich.text import Text
 
 from precede.checker.core.trace.values import printable
@@ -13,8 +14,8 @@ from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict
 from ..output.report import HEADLINE_STYLES, MAX_SHOWN, AuditResult, format_location, format_logs_read
 from ..readings import format_readings
-from ..tables import format_option, list_some, shorten
-from .advice import Alternative, describe_groupings, only_falls
+from ..tables import SEQUENCE_VIOLATIONS, format_option, list_some, shorten
+from .advice import Alternative, describe_groupings, mostly_falls
 from .line_contrast import describe_templates, format_templates
 from .outcome import MAX_SHOWN_EXAMPLES, SequenceOutcome, list_fields
 from .rules import (
@@ -23,6 +24,7 @@ from .rules import (
     REGRESSION,
     REPEAT,
     UNDECIDED,
+    SequenceFinding,
 )
 from .samples import is_tried_whole
 
@@ -57,7 +59,7 @@ class SequenceResult(AuditResult):
         else:
             doubts = [f"not fully checked: {reason}" for reason in outcome.list_omissions()]
         yield from (Text(printable(doubt), style="yellow") for doubt in doubts[:MAX_SHOWN])
-        lines = [*format_readings(self._readings), *self._format_advice()]
+        lines = [*format_readings(self._readings, outcome.format_headline()), *self._format_advice()]
         if self._templates:
             lines += ["", f"{self._templates['file']}:"] if outcome.files[1:] else [""]
             lines += format_templates(self._templates)
@@ -86,10 +88,10 @@ class SequenceResult(AuditResult):
             yield f"if only records with the same key must be in order, add {format_option('--key', outcome.key_field)}"
         if outcome.violating_kinds == [REPEAT]:
             yield "if the consumer ignores duplicates, add --allow-repeats"
-        has_rising_times = outcome.rules.watches_times and not counts.has_contrary_times
-        if only_falls(counts) and not (outcome.rules.order or self._alternative or has_rising_times):
-            remedy = "add --order time" if outcome.rules.watches_times else "save the records in the opposite order"
-            yield f"every position is lower than the one before; if the newest record comes first, {remedy}"
+        has_order = outcome.rules.order or outcome.rules.watches_times or outcome.choice or self._alternative
+        if mostly_falls(counts) and not has_order:
+            remedy = "save the records in the opposite order"
+            yield f"most positions are lower than the one before; if the newest record comes first, {remedy}"
 
     def _format_kind(self, kind: str) -> Iterator[str]:
         outcome, counts = self.outcome, self.outcome.counts
@@ -104,16 +106,24 @@ class SequenceResult(AuditResult):
         if keys := [shorten(key) for key in self.keys[kind]]:
             yield f"  {counted(len(keys), 'key')}: {list_some(keys, MAX_SHOWN, '... (--json has all)')}"
 
+    def _describe_finding(self, finding: SequenceFinding) -> dict[str, Any]:
+        """Return the fields of a finding, with the names of its files in place of their numbers."""
+        files = self.outcome.files
+        fields = finding._asdict() | {"file": files[finding.file], "other_file": files[finding.other_file]}
+        del fields["template"]
+        return fields
+
+    def tabulate_violations(self) -> pa.Table:
+        """Return the `SEQUENCE_VIOLATIONS` that the check has listed, by file and line."""
+        kinds = self.outcome.violating_kinds
+        violations = [one for one in self.outcome.counts.listed if one.kind in kinds]
+        violations.sort(key=lambda one: (one.file, one.line))
+        return pa.Table.from_pylist(list(map(self._describe_finding, violations)), SEQUENCE_VIOLATIONS)
+
     def as_json(self) -> dict[str, Any]:
         """Return the JSON object of `precede audit --sequence`."""
-        outcome, counts, files = self.outcome, self.outcome.counts, self.outcome.files
+        outcome, counts = self.outcome, self.outcome.counts
         examples = sorted(counts.examples, key=lambda one: (KINDS.index(one.kind), one.file, one.line))
-        findings = []
-        for example in examples:
-            finding = example._asdict()
-            del finding["template"]
-            # A finding knows its files only by their numbers.
-            findings.append(finding | {"file": files[example.file], "other_file": files[example.other_file]})
         return SEQUENCE_AUDIT.document(
             verdict=outcome.verdict,
             outcome=outcome.verdict,
@@ -134,7 +144,7 @@ class SequenceResult(AuditResult):
             gaps=counts.findings[GAP] if outcome.rules.gaps else None,
             missing=counts.missing if outcome.rules.gaps else None,
             undecided=counts.findings[UNDECIDED],
-            findings=findings,
+            findings=list(map(self._describe_finding, examples)),
             templates=self._templates,
             **describe_groupings(outcome, self._alternative),
             keys=self.keys,

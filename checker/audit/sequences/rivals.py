@@ -29,7 +29,7 @@ SHARED_POSITIONS = Choice(
 def compare_rivals(outcome: SequenceOutcome, check: Callable[[SequenceRules], SequenceCounts]) -> SequenceOutcome:
     """Return the outcome with a choice if some reading disagrees. `check` runs the check with other rules."""
     if outcome.verdict == Verdict.INCOMPLETE:
-        return replace(outcome, choice=outcome.choice or _list_undecided_readings(outcome))
+        return replace(outcome, choice=outcome.choice or _list_undecided_readings(outcome) or outcome.ask_for_order())
     choice = _compare_clocks(outcome)
     if outcome.verdict == Verdict.HOLDS:
         choice = choice or _compare_replicas(outcome) or _compare_groups(outcome, check)

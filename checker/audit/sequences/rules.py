@@ -28,6 +28,7 @@ ones. What that means is defined here alone, by `SequenceRules.classify` and `Se
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from enum import IntEnum
 from typing import TYPE_CHECKING, Literal, NamedTuple
@@ -141,6 +142,8 @@ class SequenceRules(NamedTuple):
     guesses_fields: bool = False  # whether names suggest the meanings of fields; spans and --parser state them
     names_consumers: bool = False  # whether the user has named a field that tells consumers apart
     dropped: frozenset[str] = frozenset()  # of "channel", "partition" and "sender": those that divide no groups
+    is_newest_first: bool = False  # whether the lines run against the times; see `adapt_to_export`
+    max_listed: int = MAX_EXAMPLES  # the most findings of each kind in `SequenceCounts.listed`
 
     @property
     def compares_clocks(self) -> bool:
@@ -203,6 +206,17 @@ class SequenceRules(NamedTuple):
     def by_time(self) -> SequenceRules:
         """Return the rules that seek regressions in the order of the times. Gaps are the same in any order."""
         return self._replace(order="time", gaps=False, watches_times=False)
+
+    def adapt_to_export(self, measure_fall: Callable[[Sequence[str]], int]) -> SequenceRules:
+        """Return the rules for records that may have the newest first. Their lines then do not order equal times.
+
+        `measure_fall` groups the records of each file by some columns. It returns by how many the groups whose first
+        line has a later time than their last outnumber those in which it has an earlier one.
+        """
+        if self.order != "time" or self.merges or not self.has_row_order:
+            return self
+        is_newest_first = (measure_fall(self.group_columns) or measure_fall(())) > 0
+        return self._replace(is_newest_first=is_newest_first, has_row_order=not is_newest_first)
 
     @property
     def group_columns(self) -> tuple[str, ...]:
@@ -269,6 +283,8 @@ class SequenceCounts:
     """The positions in all gaps."""
     examples: list[SequenceFinding] = field(default_factory=list)
     """The first `MAX_EXAMPLES` findings of each kind, by file and line."""
+    listed: list[SequenceFinding] = field(default_factory=list)
+    """The same, up to `SequenceRules.max_listed`. Only `query` fills it."""
     keys: dict[str, list[str]] = field(default_factory=dict)
     """For each kind, the first `MAX_KEYS` keys with such a finding, in alphabetical order."""
     undecided_by: set[str] = field(default_factory=set)
@@ -288,6 +304,7 @@ class SequenceCounts:
     """The sum over all ordering groups of their number of distinct messages minus that of distinct positions."""
     has_equal_times: bool = False
     """Without `SequenceRules.has_row_order`: whether two positions of an ordering group have the same time."""
+    is_newest_first: bool = False  # see `SequenceRules`
     may_pass_midnight: bool = False
     """With --order time: whether times without a date are twelve hours apart, so that either may be the earlier."""
     has_late_repeats: bool = False

@@ -32,7 +32,7 @@ from ..readers.sources import (
     read_spans,
     skip_if_unreadable,
 )
-from ..readings import ask_lines_or_times, ask_names_or_dates, ask_one_or_several, require_agreement
+from ..readings import ask_for_row_order, ask_names_or_dates, ask_one_or_several, require_agreement
 from ..tables import format_option, shorten
 from .check import check_records
 from .field_summary import describe_fields
@@ -50,9 +50,14 @@ def audit_sequences(
     rules: SequenceRules,
     progress: Callable[[str], None],
     cluster: Cluster | None = None,
+    on_logs: Callable[[Sequence[Log]], None] = lambda logs: None,
 ) -> SequenceOutcome:
-    """Audit the logs, in this process or on Spark. Raises EnvironmentProblem if a file is unreadable, or UsageError."""
+    """Audit the logs, in this process or on Spark. Raises EnvironmentProblem if a file is unreadable, or UsageError.
+
+    `on_logs` gets the logs before they are read.
+    """
     logs = arrange_logs(detect_logs(paths, reading), reading, rules.order)
+    on_logs(logs)
     if rules.order == "lines" and _lack_an_order(logs):
         rules = rules._replace(order=None)
 
@@ -181,7 +186,7 @@ def _check_files(
     outcome = _check_all_readings(survey, rules, run_check)
     counts, logs = outcome.counts, outcome.sources
     if counts.falling_times and not _agrees_with_lines(outcome):
-        return replace(outcome, choice=ask_lines_or_times(logs), is_contested=True)
+        return replace(outcome, choice=ask_for_row_order(logs), is_contested=True)
     merging = rules._replace(order="time", merges=True, watches_times=False)
     if outcome.verdict != Verdict.INCOMPLETE and _may_contradict_dates(logs, rules, survey.options):
         by_dates = _check_all_readings(survey, merging, run_check).verdict
@@ -254,7 +259,19 @@ def _check_all_readings(
         outcome.unfiltered = check(rules.without_filters()._replace(gaps=seeks_gaps))
     if counts.copies and outcome.fields.details:
         outcome.detailed = check(rules.with_details())
+    if outcome.verdict == Verdict.VIOLATED and _fits_times_better(outcome):
+        timed = _check_all_readings(survey, rules.by_time()._replace(gaps=rules.gaps), run_check)
+        if timed.verdict == Verdict.VIOLATED:
+            return replace(timed, by_lines=counts)
     return outcome
+
+
+def _fits_times_better(outcome: SequenceOutcome) -> bool:
+    """Return whether the times explain the regressions of the lines. If both are violated, theirs are the findings."""
+    by_time, regressions = outcome.by_time, outcome.counts.findings[REGRESSION]
+    if by_time is None or by_time.left_out["untimed"] or not regressions:
+        return False
+    return by_time.is_newest_first or by_time.findings[REGRESSION] < regressions
 
 
 def build_outcome(survey: LogSurvey, rules: SequenceRules, counts: SequenceCounts) -> SequenceOutcome:
@@ -288,6 +305,7 @@ def build_outcome(survey: LogSurvey, rules: SequenceRules, counts: SequenceCount
         fields=describe_fields(read, reading),
         key_field=find_likely_key(survey.logs, rules),
         time_field=next(time_fields, None),
+        is_contested=bool(survey.list_decoding_reasons()),
     )
 
 

@@ -127,12 +127,12 @@ def _add_folder_fields(head: LogHead) -> LogHead:
 def _read_head(log: Log, limit: int) -> LogHead:
     layout = log.form.layout
     if log.format == JSON:
-        values = list(islice(json_documents.read_json_values(log.path), limit + 1))
+        values = list(islice(json_documents.read_json_values(log.path, log.encoding), limit + 1))
         entries = json_documents.list_entries(log.path, values, layout)
     elif log.format == PARQUET:
         rows = parquet_logs.unwrap_rows(parquet_logs.read_first_rows(log.path, limit + 1), layout.words)
         entries = list(open_lists(enumerate(rows, 1), layout))
     else:
-        lines = (line for block in encodings.read_blocks(log.path) for line in encodings.split_block(*block))
+        lines = encodings.read_lines(log.path, log.encoding)
         return LogHead.of_lines(log, list(islice(lines, limit + 1)), limit)
     return LogHead(log, entries[:limit], None, is_whole=len(entries) <= limit)

@@ -22,7 +22,7 @@ from ..common.result_output import report
 EPILOG = """\b
 Logs: NDJSON, JSON arrays, CSV and TSV, Parquet, key=value lines, sentences ("a sends m1 to b"), lines with
 vector clocks (ShiViz, GoVector), spans (OpenTelemetry, Jaeger, Zipkin, ClickHouse), traces of precede; also gzip,
-UTF-16, and exports of Docker, kubectl, CloudWatch and Loki.
+and exports of Docker, kubectl, journalctl, CloudWatch and Loki.
 A LOG is a file, a folder, an hdfs: URI, or - for standard input.
 The manual: docs/guides/auditing.md. The codes of problems in a report: docs/reference/audit.md.
 

@@ -179,6 +179,9 @@ AUDIT = Format(
             "the last message that it overtook there; null if that is never delivered",
         ),
         "executions[].violations[].late_line": (int | None, "the line of its delivery, or null"),
+        "executions[].violations[].late_file": (Added[str | None], "the log with its delivery, or null"),
+        "executions[].violations[].kind": (Added[Literal["early"]], "as in the table of --out, which also has races"),
+        "executions[].violations[].key": (Added[str | None], "the key of the early message, or null"),
         "executions[].violations[].fifo": (bool, "whether FIFO is violated too"),
         "executions[].violations[].held_events": (
             int | None,
@@ -303,6 +306,7 @@ _TEMPLATE_FIELDS = {
     "templates.items[].command": (str | None, "the command for which only such lines count; or null"),
     "templates.items[].excluded": (Added[str | None], "a line that this command excludes; or null"),
     "templates.as_one_stream": (str, "the command that takes all lines for records of one stream"),
+    "templates.have_same_fields": (Added[bool], "false if only some records have a topic, a partition or a group"),
     "templates.as_separate_streams": (str | None, "the command that sets lines apart if they differ; or null"),
 }
 

@@ -38,7 +38,7 @@ class SpanParser:
 
     def has_lines(self, log: Log) -> bool:
         """Return whether each line of a log is a whole JSON value, so that its parts can be parsed apart."""
-        return span_files.has_span_lines(log.path)
+        return span_files.has_span_lines(log.path, log.encoding)
 
     def list_columns(self, log: Log, stored: list[str]) -> list[str]:
         """Return the columns of a table that hold the parts of a span."""
@@ -59,7 +59,8 @@ class SpanParser:
 
     def parse_whole(self, log: Log) -> Iterator[Block]:
         """Read and parse a whole log."""
-        return self._build_blocks(log.number, 1, span_files.parse_file(log.path, log.number, self.overrides))
+        parts = span_files.parse_file(log.path, log.encoding, log.number, self.overrides)
+        return self._build_blocks(log.number, 1, parts)
 
     def _build_blocks(self, file: int, line: int, parts: Iterable[SpanFile]) -> Iterator[Block]:
         index = 0
