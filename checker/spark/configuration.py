@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from precede.checker.core.model_calls.full_checks import FULL_CHECKS_VARIABLE, checks_every_call
+from precede.checker.support.decoding import decode_text
 from precede.checker.support.errors import EnvironmentProblem
 from .installation import find_configuration_folder
 
@@ -84,7 +85,7 @@ def _find_defaults_file() -> Path | None:
 def _read_properties(file: Path) -> dict[str, str]:
     """Parse a file in the format of Java's properties. Raises EnvironmentProblem."""
     try:
-        text = file.read_text(encoding="utf-8-sig", errors="replace")
+        text = decode_text(file.read_bytes())
     except OSError as error:
         raise EnvironmentProblem(f"{file}: cannot be read: {error.strerror}") from None
     matches = (PROPERTY.fullmatch(line.strip()) for line in COMMENT_OR_CONTINUATION.sub("", text).splitlines())

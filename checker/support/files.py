@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
-import json
 import os
 import shutil
 import tempfile
@@ -11,19 +9,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from .decoding import decode_text
 from .errors import EnvironmentProblem
 from .progress import format_bytes
-
-CP1252_FALLBACK = "precede-windows-1252"
-"""The name of a codec error handler that reads invalid bytes as Windows-1252, which Excel writes."""
-
-
-def _decode_as_cp1252(error: UnicodeError) -> tuple[str, int]:
-    assert isinstance(error, UnicodeDecodeError)
-    return error.object[error.start : error.end].decode("cp1252", "replace"), error.end
-
-
-codecs.register_error(CP1252_FALLBACK, _decode_as_cp1252)
 
 
 def read_bytes(path: Path, description: str, max_bytes: int) -> bytes:
@@ -48,9 +36,8 @@ def read_bytes(path: Path, description: str, max_bytes: int) -> bytes:
 
 
 def read_text(path: Path, description: str, max_bytes: int) -> str:
-    """Read a file like `read_bytes`, as UTF-8, UTF-16 or UTF-32, and convert line ends to line feeds."""
-    data = read_bytes(path, description, max_bytes)
-    return data.decode(json.detect_encoding(data), CP1252_FALLBACK).replace("\r\n", "\n").replace("\r", "\n")
+    """Read a file like `read_bytes`, and return its text (see `decoding`)."""
+    return decode_text(read_bytes(path, description, max_bytes))
 
 
 def normalize_line_ends(text: bytes) -> bytes:

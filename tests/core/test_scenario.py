@@ -180,17 +180,16 @@ def test_a_script_with_cyclic_constraints_is_refused(text):
         parse_scenario(text, "s")
 
 
-def test_a_file_with_a_byte_order_mark_is_read(tmp_path):
-    (tmp_path / "s.txt").write_bytes(b"\xef\xbb\xbfprocesses 2\r\nm: 1 -> 2\r\n")
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
+def test_a_byte_order_mark_and_the_bytes_of_a_comment_do_no_harm(tmp_path, encoding):
+    (tmp_path / "s.txt").write_text("# für zwei\nprocesses 2\na: 1 -> 2\n", encoding)
     assert load_scenario(tmp_path / "s.txt").processes == 2
 
 
 def test_files_that_are_no_scenario_are_refused_in_one_line(tmp_path):
-    binary, large = tmp_path / "b.txt", tmp_path / "l.txt"
-    binary.write_bytes(b"\xff\xfe\x00")
+    large = tmp_path / "l.txt"
     large.write_bytes(b"#" * 200_000)
     for path, reason in [
-        (binary, "not a text file"),
         (large, "larger than"),
         (tmp_path / "none", "no such"),
         (tmp_path, "not a regular file"),

@@ -23,8 +23,8 @@ from itertools import groupby, pairwise
 from pathlib import Path
 from typing import NamedTuple
 
-from precede.checker.support.errors import ConfigurationError, EnvironmentProblem
-from precede.checker.support.files import read_bytes
+from precede.checker.support.errors import ConfigurationError
+from precede.checker.support.files import read_text
 from ..bounds import MAX_PROCESSES, Bounds
 from ..causal_past import MessageId
 
@@ -108,15 +108,10 @@ _MESSAGE = re.compile(rf"({_NAME})\s*:\s*({_NUMBER})\s*->\s*({_NUMBER}(?:\s*,\s*
 def load_scenario(path: Path | str) -> Scenario:
     """Read and parse a scenario file. The scenario is named after the file, without the suffix.
 
-    Raises EnvironmentProblem (unreadable, not text, too large) and ConfigurationError (as `parse_scenario` does).
+    Raises EnvironmentProblem (unreadable, too large) and ConfigurationError (as `parse_scenario` does).
     """
     path = Path(path)
-    data = read_bytes(path, "scenario", MAX_FILE_BYTES)
-    try:
-        text = data.decode("utf-8-sig")
-    except UnicodeDecodeError:
-        raise EnvironmentProblem(f"{path}: not a text file; a scenario is plain UTF-8 text") from None
-    return parse_scenario(text, path.stem)
+    return parse_scenario(read_text(path, "scenario", MAX_FILE_BYTES), path.stem)
 
 
 def parse_scenario(text: str, name: str) -> Scenario:

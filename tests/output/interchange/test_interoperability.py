@@ -19,7 +19,7 @@ from precede.checker.output.interchange.itf_types import infer_type
 from tests.common.fixtures.exported_runs import SAMPLE_RUNS, sample_trace
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32"])
 @pytest.mark.parametrize("name", ["tlc-crlf.out", "dump.json"])
 def test_outputs_of_tlc_are_imported_in_every_encoding(capsys, tmp_path, name, encoding):
     (tmp_path / name).write_bytes((Path(__file__).parent / "tlc" / name).read_bytes().decode().encode(encoding))
