@@ -7,7 +7,6 @@ missing. `Workspace.locate` maps a line of a copy back to the user's file, for e
 
 from __future__ import annotations
 
-import io
 import os
 import re
 import shutil
@@ -20,8 +19,9 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from pathlib import Path
 
+from precede.checker.support.decoding import escape_kept_bytes
 from precede.checker.support.errors import EnvironmentProblem, SpecificationError
-from precede.checker.support.files import read_bytes
+from precede.checker.support.files import read_text
 from ..common.config_file import blank, blank_comments, blank_spans
 from .pluscal_map import ALGORITHM, TRANSLATION, AlgorithmMap
 
@@ -251,10 +251,9 @@ def _extract_code(text: str) -> str:
 def read_tla_file(path: Path, description: str = "specification") -> str:
     """Return the text of a module or a configuration. Raises EnvironmentProblem.
 
-    A byte that is not UTF-8 becomes an escape, which is harmless in a comment, and a syntax error anywhere else.
+    A byte that does not decode becomes an escape, which is harmless in a comment, and a syntax error anywhere else.
     """
-    data = io.BytesIO(read_bytes(path, description, MAX_MODULE_BYTES))
-    return io.TextIOWrapper(data, encoding="utf-8-sig", errors="backslashreplace").read()
+    return escape_kept_bytes(read_text(path, description, MAX_MODULE_BYTES))
 
 
 def _read_module(path: Path) -> Module:
