@@ -45,7 +45,7 @@ DeliveredAt(h, d) == {f[1] : f \in {e \in h.delivered : e[2] = d}}
 Required(h) ==
     LET Facts(s)   == {Id(s.msg)} \X s.msg.dests
         Covered(s) == UNION {AddressedTo(s.past, d) \X {d} : d \in s.msg.dests}
-    IN  UNION {Facts(s) : s \in h.sent}
+    IN  (UNION {Facts(s) : s \in h.sent})
             \ (h.delivered \cup UNION {Covered(s) : s \in h.sent})
 
 (* The facts required on the copy of the sent message s to d, its own entry *)
@@ -56,7 +56,7 @@ RequiredOnCopy(s, d) ==
 
 (* TypeOK of histories. *)
 IsMessage(msg, procs) ==
-    msg \in [sender : procs, number : Nat \ {0}, dests : SUBSET procs \ {{}}]
+    msg \in [sender : procs, number : Nat \ {0}, dests : (SUBSET procs) \ {{}}]
 
 RECURSIVE IsPast(_, _)
 IsPast(h, procs) ==

@@ -36,12 +36,12 @@ Send(i, Dests, Met) ==
                         IF p \in Met THEN AfterDelivery(Before(p), s, p) ELSE Before(p)]
 
 Deliver(d) ==
-    \E S \in SUBSET Undelivered(d) \ {{}} :
+    \E S \in (SUBSET Undelivered(d)) \ {{}} :
         /\ InCausalOrder(S, d)
         /\ past' = [past EXCEPT ![d] = AfterDeliveries(@, S, d)]
 
 Next ==
-    \/ \E i \in Procs : \E Dests \in SUBSET Procs \ {{}} : \E Met \in SUBSET Dests :
+    \/ \E i \in Procs : \E Dests \in (SUBSET Procs) \ {{}} : \E Met \in SUBSET Dests :
         Send(i, Dests, Met)
     \/ \E d \in Procs : Deliver(d)
 

@@ -44,7 +44,7 @@ Receivers(i) == IF Self = "forbidden" THEN Procs \ {i} ELSE Procs
 
 DestinationSets(i) ==
     CASE Load = "unicast"   -> {{d} : d \in Receivers(i)}
-      [] Load = "multicast" -> SUBSET Receivers(i) \ {{}}
+      [] Load = "multicast" -> (SUBSET Receivers(i)) \ {{}}
       [] Load = "broadcast" -> {Receivers(i)}
       [] Load = "groups"    -> {G \cap Receivers(i) : G \in {H \in Groups : i \in H}} \ {{}}
 

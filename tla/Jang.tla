@@ -167,8 +167,8 @@ DeletedInPlace(C, CI_m) ==
         k == CHOOSE s \in unfinished : TRUE
     IN  IF unfinished = {}
         THEN {[CI |-> C, CI_m |-> CI_m]}
-        ELSE UNION {DeletedInPlace([C EXCEPT ![k] = @ \ {a}], CI_m) :
-                        a \in Old(C[k], CI_m[k])}
+        ELSE (UNION {DeletedInPlace([C EXCEPT ![k] = @ \ {a}], CI_m) :
+                         a \in Old(C[k], CI_m[k])})
                  \cup UNION {DeletedInPlace(C, [CI_m EXCEPT ![k] = @ \ {b}]) :
                                  b \in New(C[k], CI_m[k])}
 

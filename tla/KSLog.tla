@@ -120,7 +120,7 @@ DeletedInPlace(O, L) ==
         second == {l \in L : \E o \in O : SecondTest(o, l, O, L)}
     IN  IF first = {} /\ second = {}
         THEN {[O |-> O, L |-> L]}
-        ELSE UNION {DeletedInPlace(O \ {o}, L) : o \in first}
+        ELSE (UNION {DeletedInPlace(O \ {o}, L) : o \in first})
                  \cup UNION {DeletedInPlace(O, L \ {l}) : l \in second}
 
 (* What loop 1 may leave of O and L, [O, L]. *)

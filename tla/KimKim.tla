@@ -58,7 +58,7 @@ Extended(known, id, preds) ==
 (* Ids, and all that precedes them in the graph. *)
 RECURSIVE Behind(_, _)
 Behind(known, ids) ==
-    LET more == UNION {m.DP : m \in {e \in known : e.id \in ids}} \ ids
+    LET more == (UNION {m.DP : m \in {e \in known : e.id \in ids}}) \ ids
     IN  IF more = {} THEN ids ELSE Behind(known, ids \cup more)
 
 (* d3: what DP = preds becomes at process j. *)

@@ -95,7 +95,7 @@ NotStuck == NeverStuck(Ready)
 Outstanding(h) ==
     LET Facts(s)   == {Id(s.msg)} \X s.msg.dests
         Covered(s) == s.before \X s.msg.dests
-    IN  UNION {Facts(s) : s \in h.sent}
+    IN  (UNION {Facts(s) : s \in h.sent})
             \ (h.delivered \cup UNION {Covered(s) : s \in h.sent})
 
 StateFacts(j) == Outstanding(History[j])

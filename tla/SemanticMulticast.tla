@@ -55,7 +55,7 @@ Internal(i, p) ==
 
 Next ==
     \E i \in Procs : \E p \in Earlier(i) :
-        \/ \E Dests \in SUBSET Procs \ {{}} :
+        \/ \E Dests \in (SUBSET Procs) \ {{}} :
                Send(i, Dests, p) \/ SendAndDeliverOwn(i, Dests, p)
         \/ \E s \in Causal!Undelivered(i) : Deliver(s, i, p)
         \/ Internal(i, p)

@@ -50,7 +50,7 @@ FLAT_OPERATORS = """\
     /\\ \\A s \\in h.sent : IsMessage(s.msg, procs)
     /\\ \\A f \\in h.delivered : \\E s \\in h.sent : f[1] = Id(s.msg) /\\ f[2] \\in s.msg.dests
 {0}Required(h) ==
-    UNION {{{{Id(s.msg)}} \\X s.msg.dests : s \\in h.sent}} \\
+    (UNION {{{{Id(s.msg)}} \\X s.msg.dests : s \\in h.sent}}) \\
         (h.delivered \\cup
             UNION {{UNION {{AddressedTo({0}PastOf(s), d) \\X {{d}} : d \\in s.msg.dests}} : s \\in h.sent}})
 {0}CausalOrder ==
