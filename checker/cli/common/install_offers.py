@@ -1,4 +1,4 @@
-"""Offers the user of a terminal to install what a command lacks: Java, or the CommunityModules of TLA+."""
+"""Offers the user of a terminal to install what a command lacks: Java, or a current TLC with its modules."""
 
 from __future__ import annotations
 
@@ -6,12 +6,18 @@ import os
 import sys
 import threading
 from collections.abc import Callable
+from pathlib import Path
 from typing import NoReturn
 
 from precede.checker.support.errors import Interrupted
 from precede.checker.support.hooks import java_installers
+from precede.checker.support.java import INSTALL_COMMAND, find_download_folder, select_jar
 from precede.checker.support.progress import ProgressLine, wrap_for_terminal
 from precede.checker.support.signals import on_interrupt, suspend_deadlines
+
+TLC_DOWNLOAD = "a current TLC and the CommunityModules from github.com/tlaplus, and use them from now on"
+OFFERED_FILE = "offered"
+"""In the folder of the downloads. It says that the user has been asked."""
 
 
 def offer_java(problem: str) -> bool:
@@ -26,10 +32,40 @@ def offer_java(problem: str) -> bool:
 
 def offer_tlc(problem: str) -> bool:
     """Like `offer_java`, for the downloads of `precede tlc --install`."""
-    from precede.checker.support.tlc_download import install_tlc
+    if not _can_ask():
+        return False
+    from precede.checker.api.tlc_install import install_tlc
 
-    what = "a current TLC and the CommunityModules from github.com/tlaplus, and use them from now on"
-    return _can_ask() and _offer(problem, what, lambda progress: install_tlc(progress.update))
+    return _offer(problem, TLC_DOWNLOAD, install_tlc)
+
+
+def offer_tlc_once(given: str | Path | None) -> bool:
+    """Offer to replace an outdated TLC that the user has not chosen. Return whether this was the one time to ask.
+
+    `given` is the value of --jar. If the installation fails, the command goes on with the outdated TLC.
+    """
+    if not _can_ask() or (jar := select_jar(given)).is_chosen or jar.is_current or not _record_offer():
+        return False
+    from precede.checker.api.tlc_install import install_tlc_if_possible
+
+    problem = (
+        f"{jar.version}, gets some specifications wrong, and precede can make up only for the known ones. This "
+        f"question comes once; `{INSTALL_COMMAND}` works at any time"
+    )
+    _offer(problem, TLC_DOWNLOAD, install_tlc_if_possible)
+    return True
+
+
+def _record_offer() -> bool:
+    """Return False if the user has been asked before, or if that could not be remembered."""
+    if (folder := find_download_folder()) is None:
+        return False
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        (folder / OFFERED_FILE).touch(exist_ok=False)
+    except OSError:
+        return False
+    return True
 
 
 def _offer(problem: str, what: str, install: Callable[[ProgressLine], object]) -> bool:
