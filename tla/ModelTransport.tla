@@ -39,6 +39,15 @@ NothingDueWaits(Taking(_), Own(_)) ==
     NeverHeldNeedlessly(LAMBDA packet : IsDelivered(packet, packet.to) \/ Taking(packet) # {},
                         LAMBDA i, s : \E step \in Own(i) : s.msg \in Items(step.delivered))
 
+(* Steps that change nothing: an idle poll, and a receipt that returns its packet to the same channel. *)
+IsIdle(state, step) == step.state = state /\ step.packets = <<>> /\ step.delivered = <<>>
+
+IsIdleReceipt(state, packet, step) ==
+    /\ IsSignal(packet) /\ packet.from = packet.to
+    /\ step.state = state /\ step.delivered = <<>>
+    /\ step.packets = <<NewSignal(packet.from, packet.to, packet.control)>>
+    /\ InTransit(packet.from, packet.to) = {packet} \/ ~Queues
+
 IsMisordered(i, step) == "atomic" \notin DOMAIN step /\ DeliversOutOfOrder(i, step.delivered)
 
 DeliversOnlyNew(i, step) ==

@@ -163,8 +163,15 @@ Step(state, packets, delivered) == [state |-> state, packets |-> packets, delive
 (* A Step that delivers a set, whose members need no order among themselves. *)
 AtomicStep(state, packets, delivered) == Step(state, packets, delivered) @@ [atomic |-> TRUE]
 
+(* A Step of semantic order, which depends on this earlier event of its process. *)
+DependentOn(step, event) == [depends_on |-> event] @@ step
+
 PacketsTo(step, to) == SelectSeq(step.packets, LAMBDA packet : packet.to = to)
 
 (* The set for None, a step, or a sequence of steps. *)
 StepsOf(x) == IF x = None THEN {} ELSE IF KindOf(x) = "record" THEN {x} ELSE Items(x)
+
+(* A past as a property of the user reads it. *)
+RECURSIVE PastOf(_)
+PastOf(h) == [h EXCEPT !.sent = {[message |-> s.msg, past |-> PastOf(s.past)] : s \in @}]
 ================================================================================

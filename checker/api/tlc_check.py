@@ -278,6 +278,7 @@ def run_spec_check(
     Given both, `print_line` gets the verdict of a violation before it is explained, and the result's text omits it.
     """
     from precede.checker.support.java import select_jar
+    from precede.checker.tlc.common.class_archive import provide_archive
     from precede.checker.tlc.common.process import Simulation
     from precede.checker.tlc.specs.spec_progress import SpecProgress
     from precede.checker.tlc.specs.spec_runner import run_specification
@@ -307,6 +308,8 @@ def run_spec_check(
         hints=MessageHints(options.messages, options.sender, options.receiver),
         verbose=options.verbose,
     )
+    if options.time_limit is None and os.path.isfile(run.spec):  # to make the archive may take longer than the limit
+        run = replace(run, start_options=provide_archive(run.jar))
     if options.possible:
         from precede.checker.tlc.specs.questions import answer_questions
 
@@ -328,6 +331,8 @@ def run_drop_in(
 ) -> int:
     """Run TLC with these words of its command line or Java's, and return its exit code, whatever happens afterwards.
 
+    If that is 0 although the verdict is "violated", return the code that TLC has for such a violation.
+
     `report` gets precede's result, or None if TLC ended before its search. Any failure of precede's part, also of
     `report`, is one line on standard error. Words that are no run of TLC only go to Java, without a report.
     Raises EnvironmentProblem if there is no Java or no TLC.
@@ -339,13 +344,13 @@ def run_drop_in(
     search = RelayedTlc(command_line.command)
     if command_line.jar is None:
         return search.wait().exit_status.code
+    result = None
     try:
         try:
             result = check_answer(command_line.describe_run(hints, verbose), search.wait)
         except Exception:
             if has_answer(search.wait()):
                 raise
-            result = None
         report(result)
     except BaseException as error:  # also the SystemExit with which rich answers a closed pipe
         search.wait()
@@ -354,7 +359,7 @@ def run_drop_in(
             ProgressLine().log(
                 printable(f"TLC's answer stands, but precede's own part failed: {' '.join(cause.split())}")
             )
-    return search.wait().exit_status.code
+    return search.wait().exit_status.code if result is None else result.exit_code
 
 
 def _format_constants(given: Mapping[str, Any] | Iterable[str] | str) -> tuple[str, ...]:
@@ -378,7 +383,7 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
     from precede.checker.tlc.common.process import Simulation
     from precede.checker.tlc.cross_check import job as cross_check
     from precede.checker.tlc.cross_check import specification as specs
-    from precede.checker.tlc.cross_check.configuration import require_specification
+    from precede.checker.tlc.cross_check.configuration import list_functions, require_specification
     from precede.checker.tlc.cross_check.custom_specs import read_modules
     from precede.checker.tlc.cross_check.dict_forms import DictForms
     from precede.checker.tlc.cross_check.outcome import CrossCheck
@@ -388,10 +393,11 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
     started = time.monotonic()
     # Nobody has tested a supplied specification, so all its states are compared.
     is_supplied = any((options.generate, options.spec, options.write_spec)) or not specs.is_bundled(options.model)
+    problem = options.build_problem()
+    is_supplied |= any(item.words is not None for item in list_functions(problem.properties))  # the user's own
     is_exhaustive = options.simulate is None and options.scenario is None
     needs_states = is_supplied and is_exhaustive
     is_default = is_exhaustive and options.sends is None and (is_supplied or options.sends_per_process is None)
-    problem = options.build_problem()
     if is_default and (is_supplied or problem.bounds.sends > DEFAULT_SENDS):
         problem = options.build_problem(sends=DEFAULT_SENDS)
     # A small bound may miss what `precede check` finds. If that check gives a `refutation`, TLC gets its bound.

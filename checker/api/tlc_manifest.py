@@ -13,10 +13,8 @@ from typing import Any
 from precede.checker.core.job_result import JobResult
 from precede.checker.render.report import format_table
 from precede.checker.support.arguments import explain_arguments
-from precede.checker.support.errors import DISAGREE, HOLDS
 from precede.checker.support.java import find_jar, find_java
 from precede.checker.support.options import Duration, FilePath, require_allowed, several
-from precede.checker.support.verdicts import Verdict
 from precede.checker.tlc.cross_check import manifest_runs
 from precede.checker.tlc.cross_check.manifest import ManifestEntry, read_manifest
 from .jobs import library_call
@@ -40,14 +38,9 @@ class ManifestReport(JobResult):
         self.outcomes.append(manifest_runs.run_entry(run, self._time_limit, jar=self._jar))
 
     @property
-    def exit_code(self) -> int:
-        """0 if all runs are as expected, 1 if one is not, 3 if one is incomplete or missing."""
-        return manifest_runs.exit_code(self.outcomes, len(self.runs))
-
-    @property
     def verdict(self) -> str:
-        """`agree`, `disagree` or `incomplete`, as the exit code says."""
-        return {HOLDS: Verdict.AGREE, DISAGREE: Verdict.DISAGREE}.get(self.exit_code, Verdict.INCOMPLETE)
+        """`agree` if all runs are as expected, `disagree` if one is not, and else `incomplete`."""
+        return manifest_runs.decide_verdict(self.outcomes, len(self.runs))
 
     def format_row(self, outcome: manifest_runs.EntryResult | None) -> object:
         """Return the line of the table for an outcome, or its header for None. The columns have fixed widths."""

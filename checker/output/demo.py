@@ -14,6 +14,7 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.api.jobs import library_call, probe_folder
+from precede.checker.api.tlc_install import install_tlc_if_possible
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem import STATE_SEARCH
@@ -34,7 +35,7 @@ from precede.checker.support import output_kinds as kinds
 from precede.checker.support.arguments import explain_arguments
 from precede.checker.support.errors import DISAGREE, HOLDS, EnvironmentProblem
 from precede.checker.support.formats import DEMO
-from precede.checker.support.java import select_jar
+from precede.checker.support.java import lacks_current_tlc, select_jar
 from precede.checker.support.java_choice import has_suitable_java
 from precede.checker.support.options import FilePath, require_allowed
 from precede.checker.support.outputs import write_output
@@ -87,25 +88,29 @@ class DemoResult(JobResult):
 
 
 @explain_arguments
-def demo(*, into: str | Path = ".", install_java: bool = False) -> DemoResult:
+def demo(*, into: str | Path = ".", install_java: bool = False, install_tlc: bool = False) -> DemoResult:
     """Check three algorithms, show a bug in a broken one, and confirm a result with TLC if Java is installed.
 
     This is `precede demo`: it writes a trace, a drawing and a page into the folder `into`. Raises a `PrecedeError` if
     they cannot be written. With `install_java`, it first downloads Java unless a suitable one is there, and reports
-    that on standard error.
+    that on standard error. `install_tlc` does the same for a current TLC and the CommunityModules.
     """
     require_allowed("into", into, FilePath())
     folder = Path(into)
     text: list[str | Text] = []
     with library_call():
         probe_folder(folder, "--into", FILES)
-        exit_code, document = run_demo(folder, text.append, None, install_java)
+        exit_code, document = run_demo(folder, text.append, None, install_java, install_tlc)
         trace = read_trace(folder / TRACE_FILE) if document["broken"]["verdict"] == Verdict.VIOLATED else None
     return DemoResult(text, document, trace, exit_code == HOLDS)
 
 
 def run_demo(
-    folder: Path, print_line: Printer, progress: ProgressLine | None, install_java: bool = False
+    folder: Path,
+    print_line: Printer,
+    progress: ProgressLine | None,
+    install_java: bool = False,
+    install_tlc: bool = False,
 ) -> tuple[int, dict[str, Any]]:
     """Run the demo, and write a trace, a drawing and a page into `folder`. Return the exit code and the JSON document.
 
@@ -118,6 +123,8 @@ def run_demo(
 
     if install_java:
         _provide_java(progress or ProgressLine())
+    if install_tlc and lacks_current_tlc():
+        install_tlc_if_possible(progress or ProgressLine())
     tell(
         "Causal order: if one message can have influenced another, whoever gets both gets them in that order.\n",
         "1. Three published algorithms promise it: those of Raynal, Schiper and Toueg (rst), of Kshemkalyani and "

@@ -1,7 +1,8 @@
 """Downloads a current TLC and the CommunityModules from their makers' releases, for `precede tlc --install`.
 
 GitHub's REST API lists the files of each release with their SHA-256 digests (docs.github.com/rest/releases). Both jars
-go into a temporary folder, and one rename makes that the latest download, so a failure at any point changes nothing.
+go into a temporary folder and are tried there. One rename makes that the latest download, so a failure at any point
+changes nothing.
 """
 
 from __future__ import annotations
@@ -11,8 +12,10 @@ import json
 import os
 import re
 import shutil
+import threading
 from collections.abc import Callable, Iterator
-from http.client import HTTPException
+from concurrent.futures import Future
+from http.client import HTTPException, HTTPResponse
 from pathlib import Path
 from typing import Any, NamedTuple
 from urllib.error import HTTPError
@@ -30,6 +33,8 @@ TOKEN_VARIABLE = "GITHUB_TOKEN"
 DEFAULT_API = "https://api.github.com"
 TLC_RELEASES = "tlaplus/tlaplus/releases"
 """All of them, since the current TLC is a pre-release, which "latest" would skip."""
+FIRST_CURRENT_VERSION = [1, 8]
+"""While its release is a draft, the API lists only the older ones."""
 COMMUNITY_RELEASE = "tlaplus/CommunityModules/releases/latest"
 TLC_JAR, COMMUNITY_JAR = "tla2tools.jar", "CommunityModules-deps.jar"
 BY_HAND = (
@@ -40,7 +45,7 @@ TRY_LATER = "the release is being replaced; try again in a few minutes"
 """Each build of TLC deletes the files of its release, and then uploads new ones."""
 IF_REPLACED = "if the release is being replaced, try again in a few minutes"
 REFUSALS = (401, 403, 429)
-TIMEOUT_SECONDS = 30
+PATIENCE_SECONDS = 30
 CHUNK_BYTES = 2**16
 MAX_BYTES = 2**27
 
@@ -53,10 +58,11 @@ class _Asset(NamedTuple):
     digest: str
 
 
-def install_tlc(show: Callable[[str], None]) -> Jar:
+def download_tlc(try_out: Callable[[Jar], None], show: Callable[[str], None], patience: float) -> Jar:
     """Download both jars, and return that of TLC. `show` gets the progress.
 
-    Raises EnvironmentProblem, also for a TLC that lacks a fix of a known defect.
+    `patience` is the number of seconds to wait for any answer of a server. Raises EnvironmentProblem, also for a TLC
+    that lacks a fix of a known defect, or for which `try_out` raises it.
     """
     refuse_in_browser("Java")
     folder = find_download_folder()
@@ -68,14 +74,16 @@ def install_tlc(show: Callable[[str], None]) -> Jar:
             show("looking up the releases")
             new = Path(temporary, "jars")
             new.mkdir()
-            for asset in (_find_asset(TLC_RELEASES, TLC_JAR), _find_asset(COMMUNITY_RELEASE, COMMUNITY_JAR)):
-                _download(asset, new / asset.name, show)
+            wanted = (TLC_RELEASES, TLC_JAR), (COMMUNITY_RELEASE, COMMUNITY_JAR)
+            for asset in [_find_asset(releases, name, patience) for releases, name in wanted]:
+                _download(asset, new / asset.name, show, patience)
             if not (jar := Jar(new / TLC_JAR)).has_tlc:
                 raise EnvironmentProblem(f"the published {TLC_JAR} has no TLC in it")
-            if jar.sources < LATEST_FIX:
+            if not jar.is_current:
                 raise EnvironmentProblem(
                     f"the published {jar.version}, lacks the fixes of wrong answers up to {LATEST_FIX}; {IF_REPLACED}"
                 )
+            try_out(jar)
             earlier = list_downloads()
             numbers = [int(path.name) for path in folder.iterdir() if path.name.isdecimal()]
             installed = new.rename(folder / str(max(numbers, default=0) + 1))
@@ -94,7 +102,7 @@ def list_digests(jar: Jar) -> list[str]:
     return [f"{hashlib.sha256(file.read_bytes()).hexdigest()}  {file.name}" for file in files]
 
 
-def _find_asset(releases: str, name: str) -> _Asset:
+def _find_asset(releases: str, name: str, patience: float) -> _Asset:
     """Return the file of this name in the release with the highest version."""
     api = os.environ.get(API_VARIABLE) or DEFAULT_API
     url = f"{api.rstrip('/')}/repos/{releases}"
@@ -102,9 +110,11 @@ def _find_asset(releases: str, name: str) -> _Asset:
     if not re.fullmatch("[!-~]*", token):  # Python's own complaint would print it
         raise EnvironmentProblem(f"{TOKEN_VARIABLE} has characters that no token has")
     try:
-        answer = json.loads(b"".join(_fetch(url, "application/vnd.github+json", token)))
+        answer = json.loads(b"".join(_fetch(url, "application/vnd.github+json", patience, token)))
         listed = answer if isinstance(answer, list) else [answer]
         newest = max((release for release in listed if not release.get("draft")), key=_parse_version)
+        if releases == TLC_RELEASES and _parse_version(newest) < FIRST_CURRENT_VERSION:
+            raise EnvironmentProblem(f"only the outdated {newest['tag_name']} is listed at the moment: {TRY_LATER}")
         found = next((one for one in newest["assets"] if one["name"] == name), None)
         if found is None or found.get("state", "uploaded") != "uploaded":
             raise EnvironmentProblem(f"{newest['tag_name']} lists no {name} at the moment: {TRY_LATER}")
@@ -124,10 +134,10 @@ def _parse_version(release: dict[str, Any]) -> list[int]:
     return [int(number) for number in version[1].split(".")] if version else []
 
 
-def _download(asset: _Asset, target: Path, show: Callable[[str], None]) -> None:
+def _download(asset: _Asset, target: Path, show: Callable[[str], None], patience: float) -> None:
     digest = hashlib.sha256()
     with target.open("wb") as file:
-        for chunk in _fetch(asset.url, "application/octet-stream"):
+        for chunk in _fetch(asset.url, "application/octet-stream", patience):
             file.write(chunk)
             digest.update(chunk)
             show(f"downloading {asset.name}: {format_bytes(file.tell())}")
@@ -137,7 +147,7 @@ def _download(asset: _Asset, target: Path, show: Callable[[str], None]) -> None:
         )
 
 
-def _fetch(url: str, media_type: str, token: str | None = None) -> Iterator[bytes]:
+def _fetch(url: str, media_type: str, patience: float, token: str | None = None) -> Iterator[bytes]:
     """Yield the content at an address, after redirects, and through the proxy that the environment names.
 
     `token` is None for a file, and for the API the user's token or "". It is not sent to the target of a redirect.
@@ -146,7 +156,7 @@ def _fetch(url: str, media_type: str, token: str | None = None) -> Iterator[byte
         request = Request(url, headers={"Accept": media_type, "User-Agent": "precede"})
         if token:
             request.add_unredirected_header("Authorization", f"Bearer {token}")
-        with build_opener().open(request, timeout=TIMEOUT_SECONDS) as response:
+        with _open(request, patience) as response:
             size = 0
             while chunk := response.read(CHUNK_BYTES):
                 if (size := size + len(chunk)) > MAX_BYTES:
@@ -159,6 +169,23 @@ def _fetch(url: str, media_type: str, token: str | None = None) -> Iterator[byte
         raise EnvironmentProblem(
             f"cannot download {url}: {getattr(error, 'reason', error)}; you can also {BY_HAND}"
         ) from None
+
+
+def _open(request: Request, patience: float) -> HTTPResponse:
+    """Raise TimeoutError after `patience` seconds. A socket's own limit covers neither DNS nor several addresses."""
+    response = Future[HTTPResponse]()
+
+    def send() -> None:
+        try:
+            response.set_result(build_opener().open(request, timeout=patience))
+        except Exception as error:
+            response.set_exception(error)
+
+    threading.Thread(target=send, daemon=True).start()
+    try:
+        return response.result(patience)
+    except TimeoutError:
+        raise TimeoutError(f"no answer in {patience:g} s") from None
 
 
 def _explain_status(error: HTTPError, token: str | None) -> str:

@@ -5,6 +5,7 @@
 - `specs`: checks any specification, and makes sure that TLC's answer supports the verdict.
 - `cross_check`: compares TLC's result for a model with precede's.
 - `codegen`: generates a specification from a model.
+- `trial`: tries a new TLC before it is used.
 
 Throughout, a record is a TLA+ record.
 """

@@ -86,12 +86,11 @@ def test_a_counterexample_that_the_python_model_does_not_have_is_a_disagreement(
     ("hint", "arguments"),
     [
         ("no script", ("tlc", "rst", "--scenario", "{folder}/s.txt")),
-        ("no TLA+ counterpart", ("tlc", "rst", "--property", "{folder}/mine.py:fine")),
+        ("no TLA+ counterpart", ("tlc", "rst", "--property", "FifoOrder")),
     ],
 )
-def test_scenarios_and_python_properties_are_refused(capsys, tmp_path, hint, arguments):
+def test_scenarios_and_properties_without_a_formula_are_refused(capsys, tmp_path, hint, arguments):
     (tmp_path / "s.txt").write_text("processes 2\nm: 1 -> 2\n")
-    (tmp_path / "mine.py").write_text("def fine(state):\n    return True\n")
     assert run([argument.format(folder=tmp_path) for argument in arguments]) == 2
     assert hint in capsys.readouterr().err
 

@@ -6,13 +6,11 @@ a subset of Python. Signals are control messages.
 
 import json
 import re
-from unittest.mock import Mock
 
 import pytest
 
 from precede.checker.cli import run
 from precede.checker.core.tla_specs import SPEC_MODULES, read_module
-from precede.checker.prover.trusted.symexec.errors import Unsupported
 from tests.common.fixtures import provable, provable_counters, provable_groups, provable_habits, provable_protocols
 from tests.common.support.java import needs_java
 
@@ -92,14 +90,4 @@ def test_modules_with_signals_buffers_or_queues_have_the_states_of_the_model(cap
     modules = provable_protocols, provable_counters, provable_groups, provable_habits
     files = [f"{module.__file__}:" for module in modules if hasattr(module, model)]
     code, common, different = compare_with_tlc(capsys, "".join([*files, model]), "--generate", *options)
-    assert (code, different) == (0, 0) and common > 100
-
-
-@needs_java
-@pytest.mark.external
-def test_the_formulas_give_a_module_with_signals_where_the_source_does_not(capsys, monkeypatch):
-    monkeypatch.setattr(
-        "precede.checker.tlc.codegen.modules.translate_source", Mock(side_effect=Unsupported("an obstacle"))
-    )
-    code, common, different = compare_with_tlc(capsys, f"{provable_protocols.__file__}:Outbox")
     assert (code, different) == (0, 0) and common > 100

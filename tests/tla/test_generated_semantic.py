@@ -19,6 +19,7 @@ def test_the_folder_has_the_modules_of_semantic_order(tmp_path):
     assert run(["tlc", "gk", "--write-spec", str(tmp_path)]) == 0
     assert {"SemanticHistory", "SemanticMulticast"} <= {file.stem for file in tmp_path.iterdir()}
     assert "SemanticOrder" in (tmp_path / "GKModel.cfg").read_text()
+    assert "ShouldSemanticallyPrecede(state, p) ==" in (tmp_path / "GKModel.tla").read_text()
 
 
 @pytest.mark.sample(1, always=("gk-814",))

@@ -8,8 +8,6 @@ import pytest
 from precede.checker.cli import run
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.tla_specs import SPEC_MODULES, read_module
-from precede.checker.prover.trusted.symexec.errors import Unsupported
-from precede.checker.tlc.codegen import modules
 from precede.checker.tlc.cross_check.custom_specs import use_specification
 from precede.checker.tlc.cross_check.runner import run_tlc
 from tests.common.support.tla_runs import needs_java
@@ -45,14 +43,6 @@ def test_both_find_a_wrong_order_in_the_same_step(name, capsys):
 
 def test_a_set_of_messages_needs_no_order(capsys):
     assert cross_check(capsys, f"{ORDERS}:AsSet") == (0, None)
-
-
-def test_a_module_from_the_provers_formulas_delivers_one_message_at_most(tmp_path, monkeypatch):
-    def refuse(*arguments, **options):
-        raise Unsupported("the test refuses the source")
-
-    monkeypatch.setattr(modules, "translate_source", refuse)
-    assert run(["tlc", f"{ORDERS}:Swaps", f"--write-spec={tmp_path}"]) == 150
 
 
 @pytest.mark.sample(1)

@@ -48,7 +48,7 @@ ENDINGS = {
     "invariant": Ending("-difftrace Dial", f"{TURN} INVARIANT Low", 12, "`n` is 2"),
     "initial state": Ending("Dial", f"{TURN} INVARIANT Moved", 12, "Moved is false in the initial state"),
     "tool": Ending("-tool Dial", f"{TURN} INVARIANT Low", 12, "`n` is 2"),
-    "continue": Ending("-continue Dial", f"{TURN} INVARIANT Low", 0, "violated: invariant Low"),
+    "continue": Ending("-continue Dial", f"{TURN} INVARIANT Low", 12, "violated: invariant Low"),
     "deadlock": Ending("Dial", "INIT Init NEXT Climb", 11, "violated: deadlock"),
     "refinement": Ending("Store.tla", "", 13, "violated: property Refines"),
     "liveness": Ending("Dial", "SPECIFICATION Spec PROPERTIES Returns Rests", 13, "temporal property Rests"),
@@ -95,6 +95,8 @@ def test_output_exit_code_and_files_are_those_of_plain_tlc(ending):
     jar, arguments = select_jar(), ["-fp", "1", "-seed", "1", *ending.arguments.split()]
     plain, plain_errors = observe([find_java(), QUICK, "-cp", str(jar.path), "tlc2.TLC", *arguments])
     ours, added = observe([*DROP_IN, QUICK, *arguments])
+    if "-continue" in arguments:  # TLC itself then ends with 0
+        plain = plain[0] or 12, *plain[1:]
     assert ours == plain and added.startswith(plain_errors)
     added = added.removeprefix(plain_errors)
     assert ours[0] == (ending.code if isinstance(ending.code, int) else ending.code[not jar.is_old])
@@ -115,9 +117,23 @@ def test_a_whole_java_command_line_gets_json_a_trace_and_a_page(monkeypatch):
     assert "Invariant Low is violated" in done.stdout and done.stdout.splitlines()[-1].startswith(("Finished", "Trace"))
     assert "the browser has file:" in done.stderr
     result = json.loads(Path("result.json").read_text())
-    assert (done.returncode, result["exit_code"], result["verdict"]) == (0, 0, "violated")
+    assert (done.returncode, result["exit_code"], result["verdict"]) == (12, 12, "violated")
     assert (result["distinct_states"], result["trace_length"]) == (3, 2) and result["reason"]
     assert run(["trace", "show", "run.json"]) == 0
+
+
+@needs_java
+@pytest.mark.external
+@pytest.mark.parametrize(("words", "code"), [
+    ("-deadlock Totals", 12),
+    pytest.param("Boss", 12, marks=pytest.mark.release_only),
+    pytest.param("-fp 0 Dial", 13, marks=pytest.mark.release_only),
+    pytest.param("-deadlock Stage", 13, marks=pytest.mark.release_only),
+])  # fmt: skip
+def test_a_violation_that_only_a_second_search_finds_has_tlcs_exit_code(words, code, tmp_path, monkeypatch, capfd):
+    monkeypatch.chdir(shutil.copytree(CASES.with_name("misleading"), tmp_path / "misleading"))
+    assert run(["tlc", "--drop-in", *words.split()]) == code
+    assert "violated: " in capfd.readouterr().err
 
 
 @needs_posix

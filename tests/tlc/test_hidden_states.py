@@ -85,7 +85,7 @@ Table[t \in {1, 2}] == [x -> {t}]
 Defined == Table[1] # Table[2]
 Joined == (1 :> Maps({1}))[1] # Head(<<Maps({2})>>)
 Domains == DOMAIN [f \in Maps({1}) |-> 0] # DOMAIN [f \in Maps({2}) |-> 0]
-United == UNION {{Maps({1})}} \ {Maps({2})} = {}
+United == (UNION {{Maps({1})}}) \ {Maps({2})} = {}
 Deep == <<<<<<<<<<Maps({1})>>>>>>>>>>[1][1][1][1][1] # Maps({2})
 Put(v, e) == v' = e
 Assigned == Put(x, Maps({1})) /\ x' # Maps({2})

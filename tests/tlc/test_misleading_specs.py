@@ -17,12 +17,14 @@ import precede
 from precede.checker.cli import run
 from precede.checker.support.errors import ConfigurationError, SpecificationError
 from precede.checker.support.java import LATEST_FIX, Jar, select_jar
+from precede.checker.support.stop_reason import INTERRUPTED
 from precede.checker.tlc.common.config_file import ConfigFile
 from precede.checker.tlc.common.output import TlcOutput
 from precede.checker.tlc.specs import spec_tools
 from precede.checker.tlc.specs.checked_formulas import CheckedFormulas
 from precede.checker.tlc.specs.known_defects import DEFECTS, NOT_FIXED, find_defects
-from precede.checker.tlc.specs.pluscal_names import require_clear_names
+from precede.checker.tlc.specs.pluscal_names import repair_return_labels, require_clear_names
+from precede.checker.tlc.specs.spec_runner import run_specification
 from precede.checker.tlc.specs.spec_setup import SpecRun
 from precede.checker.tlc.specs.syntax_tree import parse_module
 from precede.checker.tlc.specs.workspace import Module, Workspace
@@ -58,10 +60,17 @@ ROWS = {
     "Twice.tla --invariant Covered": (3, "changes a variable that it also lists as UNCHANGED"),
     "Cursor.tla --invariant NoneLost --no-deadlock": (12, "`cursor' = 2` ran in step 2, `Skip`"),
     "Seats.tla --possible 'visits = 4'": (0, "within the constraint Bound, but the last state is outside it"),
+    "Resume.tla": (12, "violated: invariant NeverPaid"),
+    "Halve.tla": (12, "violated: invariant NoDebt"),
+    "Escaped.tla": (12, "violated: invariant NoTab"),
+    "Permit.tla": (12, "violated: invariant Shut"),
+    "Lately.tla --invariant SomePairFits": (12, "violated: invariant SomePairFits"),
+    "Lately.tla --config Arrive.cfg": (12, "violated: invariant StaysHome"),
+    "Lately.tla --config Spread.cfg": (12, "violated: invariant StaysLow"),
 }
 """The exit code and some words of the answer."""
 IN_CI = ("Totals", "Stamp", "Links", "Gate", "Depth", "Retry", "Wake", "Local", "Twice", "Mended.tla --invariant")
-IN_CI += ("Summed", "Parcels", "Member")
+IN_CI += ("Summed", "Parcels", "Member", "Resume", "Halve", "Escaped", "Permit")
 
 
 @pytest.fixture(autouse=True)
@@ -104,6 +113,28 @@ def test_a_defect_without_a_rewriting_is_incomplete_and_a_current_tlc_refuses(fi
         assert "no violation was found" not in " ".join(str(result).split())
     else:
         assert result.verdict == "error"
+
+
+@needs_java
+@pytest.mark.external
+@pytest.mark.release_only
+def test_a_domain_that_an_old_tlc_gets_wrong_is_incomplete():
+    assert precede.tlc("Lately.tla", invariant="HasNoKey").exit_code == (12 if select_jar().is_current else 3)
+
+
+@needs_java
+@pytest.mark.external
+def test_an_interrupt_of_a_second_search_is_no_failure(monkeypatch):
+    def stop_second(self, search, patience=None, **options):
+        process = run_tlc(self, search, patience, **options)
+        if not options.get("is_first"):
+            process.stopped = self.stopped = INTERRUPTED
+        return process
+
+    run_tlc = spec_tools.Tools.run_tlc
+    monkeypatch.setattr(spec_tools.Tools, "run_tlc", stop_second)
+    spec = SpecRun(spec=Path("Variations.tla"), jar=select_jar(), invariants=["EnabledPrimedCall => TRUE"])
+    assert run_specification(spec).stopped == INTERRUPTED
 
 
 @needs_java
@@ -230,10 +261,24 @@ def write_jar(file: Path, built: str, *classes: str) -> Jar:
 
 def test_a_late_build_of_the_stable_branch_has_the_old_defects(tmp_path):
     stable = write_jar(tmp_path / "stable.jar", "2024-08-05", "tool/impl/Tool")
-    current = write_jar(tmp_path / "current.jar", "2026-04-29", "tool/impl/Tool", "module/TLCGetSet")
+    current = write_jar(tmp_path / "current.jar", "2026-12-31", "tool/impl/Tool", "module/TLCGetSet")
     assert {615, 726, 1145} <= {defect.issue for defect in DEFECTS if defect.affects(stable)}
-    assert {defect.issue for defect in DEFECTS if defect.affects(current)} == {297, 525, 648, 725, 1407, 1432, 819}
+    assert {defect.issue for defect in DEFECTS if defect.affects(current)} == {297, 525, 648, 725, 819}
     assert max(defect.fixed for defect in DEFECTS if defect.fixed != NOT_FIXED) == LATEST_FIX
+
+
+def test_only_the_unit_whose_label_was_renamed_returns_to_the_new_name():
+    def write(first: str, second: str) -> str:
+        call = '{0}(self) == /\\ pc[self] = "{0}"\n  /\\ stack\' = <<[pc        |->  "{1}"]>>\n\n'
+        return (
+            "\\* BEGIN TRANSLATION\n\\* Label End of process p at line 7 col 6 changed to End_\n"
+            f"{call.format('A', first)}{call.format('End_', 'Done')}p(self) == A(self) \\/ End_(self)\n\n"
+            f"{call.format('B', second)}{call.format('End', 'Done')}\\* END TRANSLATION\n"
+        )
+
+    assert (
+        repair_return_labels(write("End", "End")) == write("End_", "End") == repair_return_labels(write("End_", "End"))
+    )
 
 
 ALGORITHMS = {

@@ -17,7 +17,6 @@ import precede
 from precede.checker.cli import run
 from precede.checker.support.java import select_jar
 from precede.checker.tlc.common.plain_output import parse_saved_output
-from precede.checker.tlc.specs.spec_tools import list_community_jars
 from precede.checker.tlc.traces.tla_trace import Failure
 from tests.common.support.tla_cases import CASES
 from tests.common.support.tla_runs import needs_java
@@ -34,7 +33,7 @@ def folder(tmp_path, monkeypatch):
 
 
 def write_log(*entries):
-    if not list_community_jars(select_jar()):
+    if not select_jar().community_jars:
         pytest.skip("this TLC has no POSTCONDITION with the CommunityModules")
     Path("system.ndjson").write_text("".join(f"{json.dumps(entry)}\n" for entry in entries))
 

@@ -24,7 +24,7 @@ from precede.checker.search.dispatch import model_check
 from precede.checker.support.progress import Progress, ProgressLine
 from precede.checker.tlc.cross_check import manifest_runs
 from precede.checker.tlc.cross_check.manifest import read_manifest
-from precede.checker.tlc.cross_check.manifest_runs import exit_code, run_entry
+from precede.checker.tlc.cross_check.manifest_runs import decide_verdict, run_entry
 from tests.common.support.fake_tlc import DEPTH, PROGRESS, STARTED, SUCCESS, TOTALS, format_messages
 from tests.common.support.platforms import needs_posix
 
@@ -76,13 +76,14 @@ def test_a_run_that_precede_did_not_finish_is_incomplete(java, monkeypatch):
     )
     outcome = run_entry(SMALL)
     assert outcome.differences == ("precede is incomplete: the limit of 10 states was reached",)
-    assert (outcome.disagrees, exit_code([outcome], 1)) == (False, 3)
+    assert (outcome.disagrees, decide_verdict([outcome], 1)) == (False, "incomplete")
 
 
 def test_counts_that_differ_are_a_disagreement(java):
     java(format_messages(STARTED, SUCCESS, TOTALS, DEPTH))
     outcome = run_entry(SMALL)
-    assert f"states: the manifest {SMALL.states}, TLC 7" in outcome.differences and exit_code([outcome], 1) == 1
+    assert f"states: the manifest {SMALL.states}, TLC 7" in outcome.differences
+    assert decide_verdict([outcome], 1) == "disagree"
 
 
 @needs_posix

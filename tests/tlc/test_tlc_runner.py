@@ -160,6 +160,13 @@ def test_a_parse_error_is_named(java):
     assert 'Encountered "Facts" at line 158' in error_message(SpecificationError)
 
 
+def test_a_parse_error_ends_with_its_cause(java):
+    java(
+        format_messages(STARTED) + "***Parse Error***\nPrecedence conflict\nResidual stack trace follows:\n", "exit 150"
+    )
+    assert error_message(SpecificationError).endswith("Precedence conflict")
+
+
 def test_a_refused_configuration_is_named(java):
     java(
         format_messages(

@@ -23,8 +23,10 @@ from .trace_pages import write_site
 @click.option("--into", type=click.Path(path_type=Path), default=".", metavar="FOLDER",
               help="Where the trace, the drawing and the page go.  [default: here]")  # fmt: skip
 @click.option("--install-java", is_flag=True, help="Download Java for TLC and Spark, unless a suitable one is there.")
+@click.option("--install-tlc", is_flag=True,
+              help="Download a current TLC and the CommunityModules, unless they are there.")  # fmt: skip
 @json_option
-def demo(into: Path, install_java: bool, json_target: str | None) -> int:
+def demo(into: Path, install_java: bool, install_tlc: bool, json_target: str | None) -> int:
     """Check three algorithms, show a bug in a broken one, and confirm a result with TLC if Java is installed."""
     from precede.checker.output.demo import FILES, PAGE_FILE, run_demo
 
@@ -35,7 +37,7 @@ def demo(into: Path, install_java: bool, json_target: str | None) -> int:
         java_installers.clear()  # if the installation fails, do not offer it again
     with ProgressLine() as progress:
         progress.update(STARTING)
-        code, document = run_demo(into, out.print, progress, install_java)
+        code, document = run_demo(into, out.print, progress, install_java, install_tlc)
     out.print(f"\nTo step through the failing run, open this page in a browser: {into / PAGE_FILE}")
     write_json(json_target, document)
     return code

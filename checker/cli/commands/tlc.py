@@ -34,7 +34,7 @@ from precede.checker.support.options import Section
 from precede.checker.support.outputs import STDOUT
 from precede.checker.support.progress import ProgressLine
 from ..common.declared_options import declared_option, declared_options, option_in
-from ..common.install_offers import offer_tlc
+from ..common.install_offers import offer_tlc, offer_tlc_once
 from ..common.options import (
     console_for,
     json_option,
@@ -146,10 +146,11 @@ def tlc(model: str, trace_target: str | None, json_target: str | None, **values:
             result = run_spec_check(options, progress, print_line=console_for(json_target).print)
             return replace(result, trace_file=trace_target)
 
+        has_asked = os.path.isfile(options.file) and offer_tlc_once(options.jar)
         try:
             return run_and_report(check, options, trace_target, json_target)
         except MissingDownload as error:
-            if not offer_tlc(str(error)):
+            if has_asked or not offer_tlc(str(error)):
                 raise
         return run_and_report(check, options, trace_target, json_target)
     return run_and_report(run_cross_check, options, trace_target, json_target)
@@ -165,7 +166,7 @@ def tlc_drop_in(
     verbose: bool, trace_target: str | None, json_target: str | None,
 ) -> int:  # fmt: skip
     """Run `java tlc2.TLC ARGUMENTS`, with its standard output, its exit code and its files. Then print precede's
-    verdict, reason and warnings on standard error.
+    verdict, reason and warnings on standard error. After "violated", the exit code is never 0.
 
     ARGUMENTS may also be all that follows `java`, as in `-Xmx4g -cp tla2tools.jar tlc2.TLC -workers 4 MC`.
     """
@@ -214,25 +215,27 @@ def tlc_which(jar: Path | None) -> None:
     found = select_jar(jar)
     if not found.has_tlc:
         raise EnvironmentProblem(f"{found.origin} names {found.path}, which is no jar with TLC in it")
-    advice = f"\nit is old: {HOW_TO_UPDATE}" if found.is_old else ""
+    advice = f"\nit is old: {HOW_TO_UPDATE}" if found.built and not found.is_current else ""
     click.echo(f"{found.path}\n{found.version}, from {found.origin}{advice}")
 
 
 @click.command(name="tlc")
 def tlc_install() -> None:
-    """Download a current TLC and the CommunityModules from their makers' releases on GitHub into precede's cache, and
-    verify their published digests. They are used from then on. GITHUB_TOKEN, if set, is sent to GitHub's API."""
+    """Download a current TLC and the CommunityModules from their makers' releases on GitHub into precede's cache,
+    verify their published digests, and try them on small specifications. They are used from then on. GITHUB_TOKEN, if
+    set, is sent to GitHub's API."""
+    from precede.checker.api.tlc_install import install_tlc
     from precede.checker.support.java import JAR_VARIABLE
-    from precede.checker.support.tlc_download import install_tlc, list_digests
+    from precede.checker.support.tlc_download import list_digests
 
     with ProgressLine() as progress:
-        jar = install_tlc(progress.update)
+        jar = install_tlc(progress)
     click.echo(f"installed {jar.version}, and the CommunityModules in {jar.path.parent}")
     click.echo("\n  ".join(["SHA-256:", *list_digests(jar)]))
     click.echo(f"to pin this build, keep a copy of that folder, and name its {jar.path.name} in {JAR_VARIABLE}")
     if os.environ.get(JAR_VARIABLE):
         click.echo(f"note: they are used only once you unset {JAR_VARIABLE}, which names another TLC")
-    click.echo("note: this TLC may report usage statistics, unless ~/.tlaplus/esc.txt begins with NO_STATISTICS")
+    click.echo("note: with --drop-in it may report statistics, unless ~/.tlaplus/esc.txt begins with NO_STATISTICS")
 
 
 @click.command(name="tlc")

@@ -21,8 +21,10 @@ COMMENT_OR_STRING = re.compile(r'"(?:[^"\\\n]|\\.)*"|\\\*.*|\(\*')
 COMMENT_BRACKET = re.compile(r"\(\*|\*\)")
 READABLE = re.compile(r'(?:[\w \t\r\n{}\[\](),=<>!@\\+*/^|&%#$~:.-]+|"(?:[^"\\\n]|\\[ntrf\\"])*")*', re.ASCII)
 """The characters and strings that TLC's lexer takes in a configuration."""
-PLAIN_VALUE = re.compile(r'(?:[\w\s{},]|"(?:[^"\\\n]|\\.)*")+', re.ASCII)
-"""The values that a configuration can hold: numbers from 0, strings, model values, and sets of them."""
+PLAIN_VALUE = re.compile(r'(?:[\w\s{},]|"[^"\\\n]*")+', re.ASCII)
+"""The values that a configuration can hold: numbers from 0, strings, model values, and sets of them.
+
+In a string with an escape sequence, an old TLC keeps the backslash, and a current one refuses it."""
 NOT_AN_EXPRESSION = re.compile(r"^\[\s*\w+\s*\]|\)\s*=|(?<!<)<-|\\$")
 """Matches if a value has a scope (`A = [Module] a`), or runs into a setting such as `F(1) = 2` or `\\o <- G`."""
 
@@ -128,7 +130,7 @@ class ConfigFile:
         }
 
     def list_expressions(self) -> list[Setting]:
-        """Return the settings `A = value` whose value has an operator, such as -1 or 1..3, which TLC refuses."""
+        """Return the settings `A = value` whose value is no `PLAIN_VALUE`, such as -1 or 1..3."""
         code, found = blank_comments(self.text), []
         for section in self.sections("CONSTANT"):
             tokens, words = section.tokens, section.words

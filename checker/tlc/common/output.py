@@ -322,7 +322,7 @@ class TlcOutput:
             return
         self.is_trace_whole = False
         if number == STUTTERING:
-            self.stutters = True
+            self._parse_stuttering(text)
         elif head:
             self._append_state(text[head.end() :], head["action"].strip(), is_first=head["position"] == "1")
         elif (back := BACK_HEAD.match(text)) and 1 <= int(back["position"]) <= len(self.trace):
@@ -330,6 +330,19 @@ class TlcOutput:
             self.actions[len(self.trace) :] = [back["action"].strip()]
         else:
             self.unreadable = self.unreadable or text
+
+    def _parse_stuttering(self, text: str) -> None:
+        """Before 2027, TLC also calls a cycle stuttering if it has printed the state that closes it.
+
+        The line then does not have the next number, but the one after that of the cycle's start (tlaplus/tlaplus#1559).
+        """
+        head = STATE_HEAD.match(text)
+        start = int(head["position"]) - 1 if head and head["position"] else len(self.trace)
+        if 1 <= start < len(self.trace):
+            self.back_to = start
+            self.trace.pop()
+        else:
+            self.stutters = True
 
     def _append_state(self, text: str, action: str, is_first: bool) -> None:
         if is_first:

@@ -23,12 +23,14 @@ from precede.checker.support.errors import (
     SpecificationError,
     UsageError,
 )
+from precede.checker.support.java import NO_STATISTICS_HOST, Jar
 from precede.checker.support.java_choice import choose_locale
 from precede.checker.support.portable import current_memory
 from precede.checker.support.progress import Progress
 from precede.checker.support.signals import on_interrupt
 from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason, time_is_up
 from precede.checker.support.subprocesses import PIPE, ManagedProcess
+from .liveness_repair import write_repair
 from .output import WRONG_OPTION, TlcOutput
 
 OnProgress = Callable[[Progress], None]
@@ -77,6 +79,7 @@ def build_tlc_command(
     options: Sequence[str] = (),
     *,
     checks_deadlock: bool = False,
+    checks_liveness: bool = True,
     java_options: Sequence[str] = (),
     more_jars: Sequence[Path] = (),
 ) -> list[str]:
@@ -89,13 +92,15 @@ def build_tlc_command(
 
     The locale is English, so that numbers can be parsed. Temporary files go into `folder`, so that concurrent runs do
     not collide. There are no checkpoints unless `options` name a folder for them, and by default no check for deadlock,
-    since every bounded run ends.
+    since every bounded run ends. If it `checks_liveness` and needs the `liveness_repair`, that goes into `folder`.
     """
     heap = [] if memory is None else [f"-Xmx{max(16, memory // MEGABYTE)}m"]
     properties = ["-Duser.language=en", "-Duser.country=US", f"-Djava.io.tmpdir={folder}"]
     has_collector = any(map(COLLECTOR.fullmatch, java_options))
-    jvm = [java, *(() if has_collector else ("-XX:+UseParallelGC",)), *java_options, *heap, *properties]
-    jvm += ["-cp", os.pathsep.join(map(str, (jar, *more_jars)))]
+    jvm = [java, *(() if has_collector else ("-XX:+UseParallelGC",)), NO_STATISTICS_HOST]
+    jvm += [*java_options, *heap, *properties]
+    repair = write_repair(Jar(jar), folder) if checks_liveness else []
+    jvm += ["-cp", os.pathsep.join(map(str, (*repair, jar, *more_jars)))]
     deadlock = () if checks_deadlock else ("-deadlock",)  # this flag switches the check off
     checkpoints = () if {"-metadir", "-recover"} & {*options} else ("-checkpoint", "0")
     tlc = ["tlc2.TLC", "-tool", *deadlock, *checkpoints, "-workers", str(workers)]
@@ -284,7 +289,8 @@ def raise_crash_error(run: TlcProcess) -> NoReturn:
 
 def _extract_parse_error(free_text: Sequence[str]) -> str:
     marks = [n for n, line in enumerate(free_text) if "Error" in line or "error" in line]
-    return " ".join(free_text[marks[0] : marks[0] + 3]) if marks else "it does not say why"
+    cause = " ".join(free_text[marks[0] : marks[0] + 3]) if marks else "it does not say why"
+    return cause.partition(" Residual stack trace")[0]
 
 
 def _stderr_lines(text: str) -> list[str]:

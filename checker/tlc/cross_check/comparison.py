@@ -21,8 +21,8 @@ from precede.checker.render.report import explain_incomplete
 from precede.checker.search.explicit.decoding import FullState
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.verdicts import Verdict
-from ..common.values import Function, Process, TlaParseError, Value, format_value, function, parse_state
-from .mapping import get_state_mapping, map_state
+from ..common.values import Function, Process, TlaParseError, Value, format_value, function
+from .mapping import get_state_mapping, map_state, read_state
 from .result import TlcResult
 from .state_mappings import TlaState
 from .unmatched_fields import DroppedFields, UnmatchedFields, find_unmatched_paths
@@ -182,12 +182,12 @@ def read_dump(path: Path) -> Iterator[TlaState]:
             for line in file:
                 if line.startswith("State ") and line.rstrip().endswith(":"):
                     if lines:
-                        yield parse_state("".join(lines))
+                        yield read_state("".join(lines))
                     lines = []
                 else:
                     lines.append(line)
             if "".join(lines).strip():
-                yield parse_state("".join(lines))
+                yield read_state("".join(lines))
     except OSError as error:
         raise EnvironmentProblem(f"{path} cannot be read: {error.strerror}") from None
     except (TlaParseError, UnicodeDecodeError) as error:

@@ -1,13 +1,15 @@
 """Translates a verification problem into TLC's input: TLA+ modules, and a .cfg file with constants and invariants.
 
 The bounds of the problem become constants of the module in `SPEC_MODULES`, and so do the model's parameters and
-readings. Each property or claim becomes one or more invariants.
+readings. Each property or claim becomes one or more invariants, or an action property.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from importlib import resources
+from itertools import chain, count
 from pathlib import Path
 from typing import Any
 
@@ -38,6 +40,9 @@ TEMPORAL_FORMULAS = ("ImplementsCausalMulticast", "EveryMessageIsDelivered")
 STEP_ORDER = "OrderWithinSteps"
 """The part of CausalOrder that no state shows: an action property, of modules that deliver several messages at once."""
 
+IDLE_SUFFIX = "_when_idle"
+"""It ends the name of the invariant which checks a property of steps on those that change nothing."""
+
 PROPERTY_OF = {invariant: name for name, invariants in INVARIANTS.items() for invariant in invariants} | {
     STEP_ORDER: CAUSAL_ORDER.name,
     "SemanticOrder": CAUSAL_ORDER.name,
@@ -58,13 +63,33 @@ def formula_to_property(formula: str) -> str:
     return PROPERTY_OF.get(formula, claim if claim in load_claims() else formula)
 
 
-def property_to_invariants(name: str) -> tuple[str, ...]:
-    """Return the names of the invariants that check a property or a paper's claim."""
-    return INVARIANTS.get(name, (name.replace("-", "_"),))
+def list_functions(properties: Sequence[str | UserProperty]) -> list[UserProperty]:
+    """Return the properties that are Python functions: the user's own, and the claims of papers."""
+    return [item for item in properties if isinstance(item, UserProperty) and item.function is not None]
+
+
+def name_formulas(properties: Sequence[UserProperty]) -> list[str]:
+    """Return the name of each one's formula: Property_small for checks.py:small, and C_KS_L1 for the claim C-KS-L1."""
+    names: list[str] = []
+    for item in properties:
+        stem = re.sub(r"\W", "_", item.name.rpartition(":")[2], flags=re.ASCII)
+        stem = stem if item.name in load_claims() else f"Property_{stem}"
+        spellings = chain([stem], (f"{stem}_{number}" for number in count(2)))
+        names.append(next(name for name in spellings if name not in names and not name.endswith(IDLE_SUFFIX)))
+    return names
+
+
+def map_formulas(properties: Sequence[str | UserProperty]) -> dict[str, tuple[str, ...]]:
+    """Return the names of the formulas that check each property, by its name. A module need not define all."""
+    functions = list_functions(properties)
+    formulas = {name: INVARIANTS.get(name, (name.replace("-", "_"),)) for name in map(property_name, properties)}
+    for item, formula in zip(functions, name_formulas(functions), strict=True):
+        formulas[item.name] = (formula, formula + IDLE_SUFFIX) if item.kind == "step" else (formula,)
+    return formulas
 
 
 def require_specification(model: str, properties: Sequence[str | UserProperty], scenario: object | None = None) -> None:
-    """Raise UsageError if TLC cannot check the problem: a user's own model or property, or a scenario."""
+    """Raise UsageError if TLC cannot check the problem: its module lacks a property, or it has a scenario."""
     if model not in SPEC_MODULES:
         models = ", ".join(SPEC_MODULES)
         command = format_command("precede", "check", model)
@@ -72,11 +97,13 @@ def require_specification(model: str, properties: Sequence[str | UserProperty], 
     if scenario is not None:
         raise UsageError("--scenario: the TLA+ specifications follow no script; use `precede check` with it")
     known = collect_definitions(SPEC_MODULES[model])
-    for item in properties:
-        name = property_name(item)
-        if name != MINIMALITY.name and not known.issuperset(property_to_invariants(name)):
-            raise UsageError(f"--property {name}: it has no TLA+ counterpart; use `precede check`, or one of "
-                             f"{', '.join(list_specified_properties(model))}")  # fmt: skip
+    for name, (formula, *_) in map_formulas(properties).items():
+        if name == MINIMALITY.name or formula in known:
+            continue
+        if any(item.name == name and item.words is not None for item in list_functions(properties)):
+            raise UsageError(f"--property {name}: define {formula} in {SPEC_MODULES[model]}.tla, or leave out --spec")
+        choices = ", ".join(list_specified_properties(model))
+        raise UsageError(f"--property {name}: it has no TLA+ counterpart; use `precede check`, or one of {choices}")
 
 
 def list_specified_properties(model: str) -> list[str]:
@@ -89,9 +116,19 @@ def list_specified_properties(model: str) -> list[str]:
 def select_invariants(model: str, properties: Sequence[str | UserProperty]) -> tuple[str, ...]:
     """Return the invariants that check `properties`, TypeOK first. Skip those that the specification lacks."""
     known = collect_definitions(SPEC_MODULES[model])
-    names = [property_name(name) for name in properties]
-    wanted = [invariant for name in names for invariant in property_to_invariants(name) if invariant in known]
+    invariants = known.difference(select_steps(model, properties))
+    wanted = [
+        formula for formulas in map_formulas(properties).values() for formula in formulas if formula in invariants
+    ]
     return ("TypeOK", *(_prefer_semantic(invariant, known) for invariant in wanted))
+
+
+def select_steps(model: str, properties: Sequence[str | UserProperty]) -> tuple[str, ...]:
+    """Return the action properties among the formulas for `properties`, which a configuration lists apart."""
+    formulas = map_formulas(properties)
+    code = "\n".join(map(tla_specs.read_module, tla_specs.list_extended_modules(SPEC_MODULES[model])))
+    names = (formulas[item.name][0] for item in list_functions(properties) if item.kind == "step")
+    return tuple(name for name in names if re.search(rf"\b{name}\s*==\s*\[\]\s*\[", code))
 
 
 def _prefer_semantic(formula: str, known: frozenset[str]) -> str:

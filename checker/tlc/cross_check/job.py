@@ -444,7 +444,10 @@ def _add_walks(run: TlcRun, compared: CrossCheck) -> CrossCheck:
 
 def compare_and_write(run: TlcRun, folder: Path) -> CrossCheck:
     """Write the run's modules if their states in a small bound are those of the model; else return the comparison."""
-    outputs = prepare_spec_files(run.problem, folder)
+    properties = run.problem.properties
+    if run.adds_integrity:
+        properties = add_integrity(properties, run.problem.calls.model)
+    outputs = prepare_spec_files(run.problem, properties, folder)
     small = run.with_sends(min(WRITTEN_SENDS, run.problem.bounds.sends))
     compared = cross_check_with_tlc(small, compares_states=True, reports_replay=False)
     if not compared.agree or compared.state_sets is None:
@@ -500,7 +503,7 @@ def _compare_state_sets(run: TlcRun, tlc: TlcResult, dump: Path) -> Outcome:
         compare_sets = compare_orbits if tlc.symmetry else compare_states
         sets = compare_sets(tlc.model, run.iter_in_time(iter_full_states(calls, bounds)), dump, bounds.channel)
         written = sets.kept if tlc.symmetry else sets.common + sets.only_tlc
-        if written != tlc.distinct_states:
+        if written != tlc.distinct_states and not run.specification.has_delivery_order:
             raise EnvironmentProblem(f"TLC found {tlc.distinct_states:,} states and wrote {written:,} of them")
         return replace(sets, bounds=bounds), None
     except TimeoutError as late:

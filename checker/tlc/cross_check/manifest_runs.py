@@ -13,7 +13,7 @@ from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import select_properties
 from precede.checker.render.report import explain_incomplete
 from precede.checker.search.dispatch import model_check
-from precede.checker.support.errors import DISAGREE, HOLDS, INCOMPLETE, UsageError
+from precede.checker.support.errors import UsageError
 from precede.checker.support.formats import RUNS
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict
@@ -124,12 +124,12 @@ def runs_json(outcomes: Sequence[EntryResult]) -> dict[str, Any]:
     return RUNS.document(agree=agree, runs=[outcome.as_json() for outcome in outcomes])
 
 
-def exit_code(outcomes: Sequence[EntryResult], requested: int) -> int:
-    """Return 0 if all `requested` runs are as expected, 1 if one differs, and 3 if one is missing or incomplete."""
+def decide_verdict(outcomes: Sequence[EntryResult], requested: int) -> Verdict:
+    """Return whether all `requested` runs are as expected; "incomplete" if none differs, but one has not finished."""
     if any(outcome.disagrees for outcome in outcomes):
-        return DISAGREE
+        return Verdict.DISAGREE
     finished = [outcome for outcome in outcomes if not outcome.incomplete]
-    return HOLDS if len(finished) == requested else INCOMPLETE
+    return Verdict.AGREE if len(finished) == requested else Verdict.INCOMPLETE
 
 
 COLUMN_TITLES = ("run", "readings", "TLC finds", "distinct states", "transitions", "depth", "seconds", "")

@@ -30,11 +30,13 @@ from precede.checker.core.tla_specs import get_model_class
 from precede.checker.search.explicit.decoding import FullState, PacketInTransit
 from precede.checker.support.errors import SpecificationError
 from precede.checker.support.job_caches import per_job
-from ..common.values import Function, Value, record
+from ..common.values import Function, Value, parse_state, record
 from .state_mappings import STATE_MAPPINGS, StateMapping, TlaState, map_message
 
-FRAMEWORK_VARIABLES = ("network", "held", "events", "past")
-"""The variables that every specification inherits."""
+DELIVERY_ORDER = "deliveredInOrder"
+"""The variable of a generated module for a property that reads `deliveries`. States are compared without it."""
+FRAMEWORK_VARIABLES = ("network", "held", "events", "past", DELIVERY_ORDER)
+"""The variables that stand for no field of the model's state."""
 ORDERED_CHANNELS = ("fifo", "fifo-delivery", "fifo-arrival")
 """The channel types that keep packets in order, for models that are not direct."""
 
@@ -57,6 +59,16 @@ def map_state(model: str, state: FullState, channel: str = "unordered") -> TlaSt
         variables["held"] = tuple(frozenset(map(map_sent, process.held)) for process in state.locals)
         variables["network"] = _map_channels(model, state.transit, count, channel in ORDERED_CHANNELS)
     return mapping.dict_forms.adapt(variables) if mapping.dict_forms else variables
+
+
+def omit_delivery_order(state: TlaState) -> TlaState:
+    """Return a state of TLC with only the variables that `map_state` gives."""
+    return {name: value for name, value in state.items() if name != DELIVERY_ORDER}
+
+
+def read_state(text: str) -> TlaState:
+    """Parse a state of TLC, to be compared with those of `map_state`. Raises TlaParseError."""
+    return omit_delivery_order(parse_state(text))
 
 
 def get_state_mapping(model: str) -> StateMapping:

@@ -12,22 +12,24 @@ from rich.text import Text
 
 from precede.checker.core.explanation.model_prints import format_prints
 from precede.checker.core.job_result import JobResult
-from precede.checker.core.properties import BUILT_IN_PROPERTIES
+from precede.checker.core.properties import BUILT_IN_PROPERTIES, UserProperty
 from precede.checker.core.property_records import DELIVERY
-from precede.checker.core.result import Counterexample, Result
+from precede.checker.core.result import Counterexample, Result, Schedule
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import replay_and_explain
+from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.core.trace import Trace, record_trace
 from precede.checker.core.trace.replay import replay
 from precede.checker.render.report import STYLES, arrange_report, describe_bounds, fit_lines
 from precede.checker.render.run_report import counterexample_lines
 from precede.checker.search.outcome import CheckOutcome
-from precede.checker.support.errors import DISAGREE, HOLDS, INCOMPLETE, PrecedeError
+from precede.checker.support.errors import HOLDS, PrecedeError
 from precede.checker.support.formats import TLC, WRITTEN_SPEC
 from precede.checker.support.progress import counted, join_with_and
 from precede.checker.support.stop_reason import StopReason, reason_of
-from precede.checker.support.verdicts import Verdict, append_restrictions
+from precede.checker.support.verdicts import Verdict, append_restrictions, combine_verdicts
 from .comparison import ComparisonRow, StateSetComparison
+from .configuration import list_functions
 from .first_difference import FirstDifference
 from .replay import trace_to_schedule
 from .report import describe_unmatched, format_first_difference, summarize_state_sets
@@ -90,11 +92,19 @@ class CrossCheck(JobResult):
         counterexample = Counterexample(schedule, explain_violation(tlc), loop=tlc.loop)
         violated = tlc.violated_property
         trace = record_trace(calls, bounds, schedule, property=violated, witness=counterexample, source="TLC")
-        outcome = replay(trace, calls.loaded).violation
-        if outcome == "there" and violated in BUILT_IN_PROPERTIES and tlc.loop is None:  # say which message is at fault
-            found = replay_and_explain(Run(calls, bounds), violated, schedule)
+        functions = list_functions(self.specification.problem.properties)
+        own = next((item for item in functions if item.name == violated and item.words is not None), None)
+        if own is None:
+            outcome = replay(trace, calls.loaded).violation
+        else:  # a replay loads no code of a property
+            outcome = "there" if _is_violated_at_end(own, Run(calls, bounds), schedule) else "gone"
+        explained = own or (violated if violated in BUILT_IN_PROPERTIES else None)
+        if outcome == "there" and explained and tlc.loop is None:  # say which message or value is at fault
+            found = replay_and_explain(Run(calls, bounds), explained, schedule)
             counterexample = replace(found, explanation=f"{counterexample.explanation}: {found.explanation}")
-            trace = record_trace(calls, bounds, schedule, property=violated, witness=counterexample, source="TLC")
+            trace = record_trace(
+                calls, bounds, schedule, property=violated, witness=counterexample, source="TLC", checked=functions
+            )
         return Replay(trace, outcome)
 
     @property
@@ -125,24 +135,30 @@ class CrossCheck(JobResult):
     @property
     def verdict(self) -> str:
         """`holds`, `violated`, `incomplete` or `disagree`; `not applicable` if the specification was only written."""
-        if self.exit_code == DISAGREE:
+        if self._differences:
             return Verdict.DISAGREE
-        if self.exit_code == HOLDS:
-            return Verdict.HOLDS if self.holds else Verdict.NOT_APPLICABLE
-        return Verdict.INCOMPLETE if self.exit_code == INCOMPLETE else Verdict.VIOLATED
+        verdicts = [result.verdict for result in self._results]
+        return combine_verdicts(verdicts, is_complete=not self._unmatched and not self._stopped)
+
+    @property
+    def _results(self) -> list[Result | TlcResult | CheckOutcome]:
+        return [result for result in (self.precede, self.tlc, self.refutation) if result is not None]
 
     @property
     def holds(self) -> bool:
         """Whether both explored the whole bound, found no violation, and agree."""
-        return self.precede is not None and self.exit_code == HOLDS
+        return self.precede is not None and self.verdict == Verdict.HOLDS
+
+    @property
+    def failure_codes(self) -> list[int]:
+        """The exit code of each checker that has found a violation, unless the two disagree."""
+        violated = [result.exit_code for result in self._results if result.verdict == Verdict.VIOLATED]
+        return [] if self._differences else violated
 
     @property
     def exit_code(self) -> int:
-        """The exit code of `precede check`; 1 if the two disagree, and 3 for 0 if the comparison is incomplete."""
-        if self._differences:
-            return DISAGREE
-        codes = (result.exit_code for result in (self.precede, self.tlc, self.refutation) if result is not None)
-        return next(filter(None, codes), INCOMPLETE if self._unmatched or self._stopped else HOLDS)
+        """The exit code of the verdict; 0 if the specification was only written, as no property was to be checked."""
+        return HOLDS if self.written else super().exit_code
 
     @property
     def _stopped(self) -> str | None:
@@ -164,11 +180,12 @@ class CrossCheck(JobResult):
             return self.precede.restrictions
         is_generated = self.specification.modules and not self.specification.file
         unchecked = "" if self.written else ", and its states were not compared with the model's"
-        return [GENERATED_OMISSIONS + unchecked] if is_generated and self.exit_code in (HOLDS, INCOMPLETE) else []
+        has_finding = self.verdict in (Verdict.VIOLATED, Verdict.DISAGREE)
+        return [GENERATED_OMISSIONS + unchecked] if is_generated and not has_finding else []
 
     def lines(self) -> list[Text | str]:
         """Return what limits the comparison, the first difference, the results, and any disagreement."""
-        limits = [self._describe_stop()] if self._stopped and self.exit_code == INCOMPLETE else []
+        limits = [self._describe_stop()] if self._stopped and self.verdict == Verdict.INCOMPLETE else []
         limits += [f"cannot be compared: {describe_unmatched(self._unmatched)}"] if self._unmatched else []
         limits += [f"warning: {caveat}" for caveat in (self.tlc.caveats if self.tlc else ())]
         opening = [*fit_lines(limits), Text()] if limits else []
@@ -193,7 +210,7 @@ class CrossCheck(JobResult):
         if self._differences:
             cause = f"; {lack}, which can cause that" if lack else ""
             return f"precede and TLC disagree on {join_with_and(self._differences)}{cause}"
-        if self.exit_code != INCOMPLETE:
+        if self.verdict != Verdict.INCOMPLETE:
             return f"both find the violation, but the comparison is incomplete: {lack}"
         return f"incomplete: {lack}; each field that changes needs a variable of the same name"
 
@@ -241,6 +258,16 @@ class CrossCheck(JobResult):
             tlc=self.tlc.as_json(),
             restrictions=self.restrictions,
         )
+
+
+def _is_violated_at_end(item: UserProperty, run: Run, schedule: Schedule) -> bool:
+    """Take the steps in a fresh run, and return whether the last one violates a property."""
+    monitor = Monitor((item,))
+    violated = monitor.wrong_at_start(run)
+    for event in schedule:
+        before = dict(run.locals)
+        violated = monitor.wrong_after(run, before, run.take(event))
+    return bool(violated)
 
 
 def explain_violation(tlc: TlcResult) -> str:

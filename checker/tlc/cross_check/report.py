@@ -5,8 +5,6 @@ Each function returns lines for `precede tlc MODEL` to print.
 
 from __future__ import annotations
 
-import re
-
 from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
@@ -53,7 +51,7 @@ def format_simulation(tlc: TlcResult, replay: str | None) -> list[Text]:
     readings = " ".join(f"{id}{letter}" for id, letter in tlc.readings.items())
     runs = describe_bounds(tlc.bounds)
     title = f"{tlc.model}, readings {readings}" if readings else tlc.model
-    lines = [Text(f"{title}: {_name_release(tlc)}, {walks:,} random walks of at most {depth:,} steps, seed {seed}")]
+    lines = [Text(f"{title}: {tlc.build}, {walks:,} random walks of at most {depth:,} steps, seed {seed}")]
     if tlc.verdict == Verdict.VIOLATED:
         sentence = f"violated: {tlc.violated_property}; in runs of {runs}"
     else:
@@ -141,7 +139,7 @@ def format_comparison(ours: Result, tlc: TlcResult, sets: StateSetComparison | N
     workers = counted(tlc.workers, "worker")
     readings = f", readings {format_readings(ours)}" if ours.readings else ""
     lines = [
-        Text(f"{ours.model}{readings}: precede and {_name_release(tlc)} with {workers}"),
+        Text(f"{ours.model}{readings}: precede and {tlc.build}, with {workers}"),
         *fit_lines([describe_bounds(ours.bounds)]),
         Text(),
         *format_side_by_side(ours, tlc),
@@ -200,11 +198,6 @@ def describe_unmatched(unmatched: UnmatchedFields) -> str:
         for path in unmatched.only_tlc
     ]
     return "; ".join([*ours, *theirs])
-
-
-def _name_release(tlc: TlcResult) -> str:
-    """Return "TLC 2.15" for TLC's banner, whose date is a placeholder in some builds."""
-    return " ".join(["TLC", *re.findall(r"Version (\S+)", tlc.version or "")])
 
 
 def _format_cell(value: str | int | None) -> str:

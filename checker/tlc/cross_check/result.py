@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -71,6 +72,12 @@ class TlcResult:
     """Whether states that differ in Python, by the order of a dict or by an alias, may be one state for TLC."""
     caveats: tuple[str, ...] = ()
     """A clause for each known defect of this TLC that a user's module may meet."""
+    steps: tuple[str, ...] = ()
+    """The action properties that stand for the user's properties of steps."""
+    functions: Mapping[str, str] = field(default_factory=dict)
+    """For each formula that stands for a Python function, the name of that property."""
+    build: str = "TLC"
+    """Its name for people, with the day of the build. `version` is its banner, in which that may be a placeholder."""
 
     @property
     def complete(self) -> bool:
@@ -80,7 +87,7 @@ class TlcResult:
     @property
     def violated_property(self) -> str | None:
         """The property that the violated invariant or formula checks; TypeOK maps to itself."""
-        return None if self.violated is None else formula_to_property(self.violated)
+        return self.violated and (self.functions.get(self.violated) or formula_to_property(self.violated))
 
     @property
     def trace_length(self) -> int | None:
@@ -121,7 +128,7 @@ class TlcResult:
             "symmetry": self.symmetry,
             "simulation": self.simulation and self.simulation._asdict(),
             "violated_invariant": self.violated if self.violated in self.invariants else None,
-            "violated_formula": self.violated if self.violated in (*self.temporal, STEP_ORDER) else None,
+            "violated_formula": self.violated if self.violated in (*self.temporal, *self.steps, STEP_ORDER) else None,
             "violated_property": self.violated_property,
             "trace_length": self.trace_length,
             "loop": self.loop,

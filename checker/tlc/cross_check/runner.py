@@ -16,7 +16,7 @@ from precede.checker.core.properties import UserProperty
 from precede.checker.core.tla_specs import SPEC_MODULES, require_expressible, require_symmetry
 from precede.checker.support.errors import EnvironmentProblem, PrecedeError
 from precede.checker.support.files import temporary_folder
-from precede.checker.support.java import find_jar, find_java, supports_parallel_liveness
+from precede.checker.support.java import Jar, find_jar, find_java, supports_parallel_liveness
 from precede.checker.support.verdicts import Verdict, require_evidence
 from ..common.coverage import sum_action_counts
 from ..common.output import TlcOutput
@@ -31,14 +31,19 @@ from ..common.process import (
 )
 from ..specs.spec_tools import QUICK_START_OPTIONS
 from .configuration import (
+    IDLE_SUFFIX,
     SEMANTIC_VARIANTS,
     STEP_ORDER,
     TEMPORAL_FORMULAS,
     format_configuration,
+    list_functions,
+    map_formulas,
     require_specification,
     select_invariants,
+    select_steps,
     write_specification,
 )
+from .mapping import omit_delivery_order
 from .result import LIVENESS_FORMULA, Findings, TlcResult
 
 GRAPH_OPTIONS = ("-dump", "dot,actionlabels", "graph.dot")
@@ -102,8 +107,9 @@ def run_tlc(
     if temporal and not supports_parallel_liveness(jar):
         workers = 1
     invariants = select_invariants(model, properties) if judge else ()
+    steps = select_steps(model, properties) if judge else ()
     cfg = format_configuration(
-        model, readings, bounds, invariants, settings=settings, temporal=temporal, symmetry=symmetry
+        model, readings, bounds, invariants, settings=settings, temporal=(*steps, *temporal), symmetry=symmetry
     )
     options = [
         *(GRAPH_OPTIONS if graph else ()),
@@ -124,6 +130,7 @@ def run_tlc(
                 memory,
                 bool(dump),
                 options,
+                checks_liveness=bool(temporal),
                 java_options=QUICK_START_OPTIONS if is_short else (),
             )
             process = TlcProcess(time_limit, on_progress)
@@ -137,7 +144,7 @@ def run_tlc(
     except OSError as error:
         raise EnvironmentProblem(f"TLC could not be run: {error}") from None
     output = process.output
-    violated = identify_violated_formula(output, temporal)
+    violated = output.violated if output.violated in steps else identify_violated_formula(output, temporal)
     try:
         verdict, stopped = _decide(process, violated, simulate)
     except PrecedeError as error:
@@ -152,6 +159,10 @@ def run_tlc(
     # To check fairness, TLC also evaluates actions that it does not take, which spoils their counts.
     counts_steps = LIVENESS_FORMULA not in temporal
     actions = sum_action_counts(output.coverage, counts_states=simulate is None, counts_steps=counts_steps)
+    trace = [*map(omit_delivery_order, output.trace)] if process.finished else []
+    if violated and violated.endswith(IDLE_SUFFIX):  # the step that violates the property is still to come
+        trace += trace[-1:]
+    formulas = map_formulas(list_functions(properties))
     return TlcResult(
         model=model,
         readings=dict(readings),
@@ -167,7 +178,7 @@ def run_tlc(
         depth=_without_initial_state(output.depth),
         queue=output.queue,
         seconds=process.seconds,
-        trace=tuple(output.trace) if process.finished else (),
+        trace=tuple(trace),
         loop=_without_initial_state(output.back_to),
         temporal=tuple(temporal),
         symmetry=symmetry,
@@ -175,6 +186,9 @@ def run_tlc(
         coverage=actions if coverage else None,
         judges_nothing=judges_nothing,
         caveats=findings.caveats,
+        steps=steps,
+        functions={formula: name for name, names in formulas.items() for formula in names},
+        build=Jar(jar).version,
     )
 
 

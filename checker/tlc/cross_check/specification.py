@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import threading
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
@@ -12,14 +12,16 @@ from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import Problem
+from precede.checker.core.properties import UserProperty
 from precede.checker.core.tla_specs import SPEC_MODULES, list_extended_modules, read_module
 from precede.checker.support.errors import UsageError
 from precede.checker.support.output_kinds import SOURCE
 from precede.checker.support.outputs import Output, require_folder, require_outputs, write_outputs
 from precede.checker.support.shell import format_command
-from .configuration import NO_DEADLOCK_CHECK, format_configuration, select_invariants
+from .configuration import NO_DEADLOCK_CHECK, format_configuration, list_functions, select_invariants, select_steps
 from .custom_specs import use_specification
 from .dict_forms import DictForms
+from .mapping import DELIVERY_ORDER
 
 _lock = threading.RLock()
 """Guards `SPEC_MODULES`, the global table of the name of each model's TLA+ module."""
@@ -34,6 +36,11 @@ class Specification(NamedTuple):
     """The first module's file if the user supplied the modules, which may then use anything that TLC offers."""
     dict_forms: DictForms | None = None
     """For the user's modules: how they represent dicts, as far as the runs of TLC have shown."""
+
+    @property
+    def has_delivery_order(self) -> bool:
+        """Whether its states also record the order of deliveries, which the comparison of states leaves out."""
+        return any(DELIVERY_ORDER in text for text in (self.modules or {}).values())
 
     @contextmanager
     def active(self) -> Iterator[None]:
@@ -63,7 +70,7 @@ def generate_modules(problem: Problem, *, checks_fairness: bool = False, has_con
     try:
         return {name: _translate(problem, name, checks_fairness, has_constants)}
     except Unsupported as error:
-        if loaded.built_in:
+        if loaded.built_in and not list_functions(problem.properties):
             raise UsageError(
                 f"{loaded.name} has no TLA+ specification that precede can generate: {error.what}; use `precede check "
                 f"{loaded.name}`, or --spec FILE"
@@ -74,7 +81,7 @@ def generate_modules(problem: Problem, *, checks_fairness: bool = False, has_con
 
 
 def _translate(problem: Problem, name: str, checks_fairness: bool, has_constants: bool) -> str:
-    """Translate the model's source code, or else the prover's formulas for it.
+    """Translate the source code of the model and the user's properties, or else the prover's formulas for the model.
 
     If both fail, the obstacle in the source is reported: the prover also refuses much that TLA+ can express.
     """
@@ -82,37 +89,31 @@ def _translate(problem: Problem, name: str, checks_fairness: bool, has_constants
     from precede.checker.prover.trusted.symexec.errors import Unsupported
     from ..codegen.modules import generate_module, translate_source
 
-    loaded, obstacle = problem.calls.loaded, None
+    loaded, properties = problem.calls.loaded, list_functions(problem.properties)
     if problem.bounds.duplicates and problem.calls.compares_objects:
         raise Unsupported("`is` or `id` may tell a duplicate from its original, which TLA+ cannot", "compare with ==")
-    if not loaded.model.semantic:
-        try:
-            return translate_source(loaded, name, checks_fairness=checks_fairness, has_constants=has_constants)
-        except Unsupported as error:
-            obstacle = error
     try:
-        with exclusive_solver():
-            if not (loaded.model.direct and loaded.model.semantic):
+        return translate_source(loaded, name, properties, checks_fairness=checks_fairness, has_constants=has_constants)
+    except Unsupported as obstacle:
+        if properties or loaded.model.semantic or not loaded.model.direct:
+            raise
+        try:
+            with exclusive_solver():
                 _compare_with_python(problem)
-            return generate_module(loaded, name, problem.bounds)
-    except Unsupported as error:
-        raise obstacle or error from None
+                return generate_module(loaded, name)
+        except Unsupported:
+            raise obstacle from None
 
 
 def _compare_with_python(problem: Problem) -> None:
     """Raise Unsupported if random runs of a model differ from its formulas, or break a side condition of these."""
     from precede.checker.prover.invariants.base.sampling import RandomWalk, Samples, take_walks
-    from precede.checker.prover.invariants.network.sampling import COMPARED_RUNS, sample_protocol
     from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
-    from precede.checker.prover.trusted.symexec.translation.protocol import translate_protocol
 
     loaded, load = problem.calls.loaded, problem.bounds.dests.replace("groups", "multicast")
     bounds = Bounds(processes=3, sends=3, dests=load, channel=problem.bounds.channel)
-    if loaded.model.direct:
-        start_walk = partial(RandomWalk, algorithm=translate_direct(loaded.model), samples=Samples())
-        take_walks(loaded, bounds, lambda text: None, start_walk)
-    else:
-        sample_protocol(loaded, translate_protocol(loaded.model, load), bounds, lambda text: None, COMPARED_RUNS)
+    start_walk = partial(RandomWalk, algorithm=translate_direct(loaded.model), samples=Samples())
+    take_walks(loaded, bounds, lambda text: None, start_walk)
 
 
 class WrittenFiles(NamedTuple):
@@ -130,15 +131,16 @@ class WrittenFiles(NamedTuple):
         ]
 
 
-def prepare_spec_files(problem: Problem, folder: Path) -> list[Output]:
-    """Return the active modules, and lastly a configuration. Raises as `require_folder` does."""
+def prepare_spec_files(problem: Problem, properties: Sequence[str | UserProperty], folder: Path) -> list[Output]:
+    """Return the active modules, and lastly a configuration with these properties. Raises as `require_folder` does."""
     model = problem.calls.loaded.name
     name = SPEC_MODULES[model]
     # The abstract specifications that the model's module claims to implement.
     refined = ("CausalMulticast", "SemanticMulticast") if problem.calls.model.semantic else ("CausalMulticast",)
     files = {folder / f"{module}.tla": read_module(module) for module in (*list_extended_modules(name), *refined)}
-    invariants = select_invariants(model, problem.properties)
-    config = format_configuration(model, {}, problem.bounds, invariants, settings=problem.calls.loaded.settings)
+    invariants, settings = select_invariants(model, properties), problem.calls.loaded.settings
+    steps = select_steps(model, properties)
+    config = format_configuration(model, {}, problem.bounds, invariants, settings=settings, temporal=steps)
     files[folder / f"{name}.cfg"] = config + NO_DEADLOCK_CHECK
     outputs = [Output("--write-spec", file, SOURCE, text.encode()) for file, text in files.items()]
     if folder.exists():  # a refusal should not have to wait for the comparison

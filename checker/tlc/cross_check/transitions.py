@@ -20,9 +20,9 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.trace.recorder import record_trace
 from precede.checker.search.explicit.enumeration import iter_transitions
 from precede.checker.support.errors import EnvironmentProblem
-from ..common.values import TlaParseError, format_value, parse_state
+from ..common.values import TlaParseError, format_value
 from .comparison import FrozenTlaState
-from .mapping import get_state_mapping, map_state
+from .mapping import get_state_mapping, map_state, read_state
 from .replay import replay_prefix
 from .state_mappings import TlaState
 
@@ -75,7 +75,7 @@ def iter_tlc_transitions(graph: Path, numbering: StateNumbering) -> Iterator[Tra
             for line in file:
                 if node := NODE.match(line):
                     text = ESCAPED.sub(lambda escape: "\n" if escape[1] == "n" else escape[1], node["state"])
-                    nodes[node["id"]] = numbering(parse_state(text))
+                    nodes[node["id"]] = numbering(read_state(text))
                     if INITIAL_STYLE.search(line, node.end()):
                         numbering.initial.append(nodes[node["id"]])
                 elif edge := EDGE.match(line):

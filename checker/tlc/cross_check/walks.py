@@ -14,8 +14,8 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Event, SendEvent
 from precede.checker.core.semantics import Run
-from ..common.values import parse_state
 from .first_difference import FirstDifference, explain_lone_step, list_differences, read_record
+from .mapping import read_state
 from .replay import map_run_state
 from .state_mappings import TlaState
 
@@ -34,7 +34,7 @@ class ReplayedWalks(NamedTuple):
 def read_walks(folder: Path) -> list[list[TlaState]]:
     """Return the walks that TLC has written into a folder, in the order in which it took them."""
     files = sorted(folder.iterdir(), key=lambda file: (len(file.name), file.name))
-    return [list(map(parse_state, STATE.findall(file.read_text(encoding="utf-8")))) for file in files]
+    return [list(map(read_state, STATE.findall(file.read_text(encoding="utf-8")))) for file in files]
 
 
 def follow_walk(calls: ModelCalls, bounds: Bounds, walk: Sequence[TlaState]) -> FirstDifference | None:

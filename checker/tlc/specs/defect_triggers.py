@@ -9,15 +9,17 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, partial
 from typing import NamedTuple
 
+from precede.checker.support.java import Jar
+from ..common.liveness_repair import repair_table_class
 from .cached_arguments import find_stale_argument
 from .checked_formulas import BEHAVIOUR, STANDARD_MODULES, CheckedFormulas, origin_of
-from .flow_graph import iter_reachable
+from .flow_graph import FlowGraph, iter_reachable
 from .nondeterminism import EFFECTS, RANDOM
 from .syntax_tree import CONJUNCTIONS, DEFINITION, DISJUNCTIONS, EXISTS, Level, Node, Span, read_node
-from .value_flow import FUNCTIONS, ITSELF, RECURSIVE, ValueFlow
+from .value_flow import FUNCTIONS, ITSELF, MEMBER, RECURSIVE, Selected, ValueFlow
 from .workspace import Workspace
 
 # Templates, in which {} is the expression that is rewritten.
@@ -27,6 +29,10 @@ NORMALIZED = "(CHOOSE precede_value \\in {{{}}} : precede_value = precede_value)
 """To compare a value, TLC evaluates and sorts all its parts."""
 INCREMENTED = "(LET PrecedeNaturals == INSTANCE Naturals IN PrecedeNaturals!+({}, 1))"
 STATE_PREDICATE = "(({}) /\\ ENABLED TRUE)"
+AS_VALUE = "(<<{}>>[1])"
+"""TLC evaluates the parts of a tuple, and does not look for an action in them."""
+WITH_INTEGERS = "(LET PrecedeIntegers == INSTANCE Integers IN {})"
+"""Once TLC has loaded Integers, it takes all arithmetic from there."""
 UNSPLIT = "(~(~(({}) /\\ <>(ENABLED TRUE))))"
 """TLC does not split a double negation, and takes no formula with a state predicate for a tautology."""
 WITH_OWN_SELECT = (
@@ -41,19 +47,22 @@ NAME_LISTS = re.compile(r"\b(?:RECURSIVE|DEFS?)\s+(?:[\w!]+(?:\([\s_,]*\))?\s*,\
 """The lists that name definitions without being expressions."""
 FUNCTION_BUILDERS = [("TLC", "@@"), *(("Bags", name) for name in ("\\oplus", "BagUnion", "BagOfAll", "SetToBag"))]
 """The operators that may leave the domain of a function or bag unsorted."""
+SEQUENCE_BUILDERS = [("Sequences", name) for name in ("Append", "\\o", "Seq")]
 TEMPORAL_OPERATORS = ("[]", "<>", "~>")
 PRIMES = ("'", "UNCHANGED")
 FAIRNESS = ("$WF", "$SF")
 QUANTIFIERS = (EXISTS, "$BoundedForall")
 CONNECTIVES = (*CONJUNCTIONS, *DISJUNCTIONS, *QUANTIFIERS, "\\lnot", "=>", "$IfThenElse")
+CONDITIONS = (*CONNECTIVES, *TEMPORAL_OPERATORS, *FAIRNESS, "ENABLED", "$SquareAct", "$AngleAct", "$Case", "$Pair")
 
 
 @dataclass
 class Specification:
-    """The text and the checked formulas of a specification."""
+    """The text and the checked formulas of a specification, and the TLC that checks it."""
 
     workspace: Workspace
     formulas: CheckedFormulas
+    jar: Jar
 
     @cached_property
     def flow(self) -> ValueFlow:
@@ -73,6 +82,8 @@ class Trigger(NamedTuple):
 
     node: Node
     edits: Sequence[tuple[Span, str]] = ()
+    is_repaired: bool = False
+    """Whether no search that precede itself starts has the defect."""
 
 
 def _rewrite(uses: Sequence[Node], causes: Iterable[Node], template: str) -> Trigger | None:
@@ -261,6 +272,42 @@ def find_lazy_edit(spec: Specification) -> Trigger | None:
     return _rewrite(edits, [edit.operands[0] for edit in edits], NORMALIZED)
 
 
+def find_edited_condition(spec: Specification) -> Trigger | None:
+    """Find an `f[x]` that may stand as a condition, where f may come from an EXCEPT on an unevaluated function."""
+    return _rewrite_conditions(spec, set(spec.flow.find_lazy_edits(includes_infinite=True)))
+
+
+def find_primed_condition(spec: Specification) -> Trigger | None:
+    """Find an `f[x]` that may stand as a condition, where f may be a primed definition of a function, as in `F'[x]`."""
+    flow = spec.flow
+
+    def is_own_function(node: Node) -> bool:
+        return node.builtin in FUNCTIONS and node.span.module not in STANDARD_MODULES
+
+    primes = [node for node in flow.nodes if node.builtin == "'"]
+    return _rewrite_conditions(spec, FlowGraph[Node](primes, flow.expand, is_own_function).reaching & {*primes})
+
+
+def _rewrite_conditions(spec: Specification, sources: set[Node]) -> Trigger | None:
+    """Let TLC evaluate as a value each `f[x]` that may stand as a condition, where f may come from these nodes."""
+    formulas, flow = spec.formulas, spec.flow
+    if not sources:
+        return None
+
+    def list_conditions(node: Node) -> list[Node]:
+        """Return the parts in which TLC looks for an action, an initial predicate or a temporal formula."""
+        if node.builtin:
+            return node.operands if node.builtin in CONDITIONS else []
+        return [part for part in flow.expand(node) if part not in node.operands]  # the parameters lead to those
+
+    enabled = [node for node in flow.nodes if node.builtin == "ENABLED"]
+    conditions = formulas.walk([*formulas.roots(*BEHAVIOUR, "PROPERTY"), *enabled], list_conditions)
+    calls = [node for node in conditions if node.builtin == "$FcnApply"]
+    graph = FlowGraph[Node]([call.operands[0] for call in calls], flow.expand, sources.__contains__)
+    uses = [call for call in calls if call.operands[0] in graph.reaching]
+    return _rewrite(uses, uses, AS_VALUE)
+
+
 def find_variables_of_instance(spec: Specification) -> Trigger | None:
     """Find a definition of an instance that stands for variables, as in `UNCHANGED I!vars`, and write them out."""
     formulas, flow = spec.formulas, spec.flow
@@ -350,3 +397,76 @@ def find_quantified_property(spec: Specification) -> Trigger | None:
     ]
     uses = [node for node in quantifiers if not all(map(spec.flow.has_members, node.sets))]
     return _rewrite(uses, uses, UNSPLIT)
+
+
+def find_tuple_after_list(spec: Specification) -> Trigger | None:
+    r"""Find a function such as `[x, y \in S, <<a, b>> \in T |-> e]`."""
+
+    def has_tuple_after_list(node: Node) -> bool:
+        bounds = node.findall("boundSymbols/bound")
+        lists = (n for n, one in enumerate(bounds) if not _is_tuple(one) and len(one.findall("FormalParamNodeRef")) > 1)
+        return any(map(_is_tuple, bounds[next(lists, len(bounds)) :]))
+
+    functions = (node for node in spec.flow.nodes if node.builtin in FUNCTIONS)
+    return next((Trigger(node) for node in functions if has_tuple_after_list(node)), None)
+
+
+def _is_tuple(bound: Node) -> bool:
+    return bound.find("tuple") is not None
+
+
+def find_tuple_filter(spec: Specification) -> Trigger | None:
+    r"""Find a set `{<<a, b>> \in S : p}` where S may have longer tuples, and leave those out first."""
+
+    def is_longer(length: int, value: Selected) -> bool:
+        node, _ = value
+        is_listed = node.builtin in ("$Tuple", "$CartesianProd") and len(node.operands) > length
+        return is_listed or spec.formulas.origin(node) in SEQUENCE_BUILDERS
+
+    uses, edits = [], []
+    for node in spec.flow.nodes:
+        if node.builtin == "$SubsetOf" and _is_tuple(bound := node.findall("boundSymbols/bound")[0]):
+            length, members = len(bound.findall("FormalParamNodeRef")), (node.sets[0], MEMBER)
+            if members in spec.flow.trace([members], partial(is_longer, length)).reaching:
+                test = f"DOMAIN precede_tuple = DOMAIN <<{', '.join('0' * length)}>>"
+                uses.append(node)
+                edits.append((node.sets[0].span, f"{{{{precede_tuple \\in {{}} : {test}}}}}"))
+    return Trigger(uses[0], edits) if uses else None
+
+
+def find_filter_with_view(spec: Specification) -> Trigger | None:
+    r"""Find a set `{x \in S : p}` that a variable may hold while there is a VIEW, and enumerate it."""
+    flow = spec.flow
+    if not spec.formulas.config.names("VIEW"):
+        return None
+    values = [(symbol, ITSELF) for symbol in spec.formulas.tree.symbols.values() if symbol.is_variable]
+    graph = flow.trace(values, lambda value: value[1] == ITSELF and value[0].builtin == "$SubsetOf")
+    filters = {node for node, _ in graph.find_targets(values)}
+    uses = [node for node in flow.nodes if node in filters]
+    return _rewrite(uses, uses, ENUMERATED)
+
+
+def find_temporal_property(spec: Specification) -> Trigger | None:
+    """Find a property that is more than invariants and conditions on steps, so that TLC searches for cycles."""
+    formulas = spec.formulas
+
+    def is_liveness(node: Node) -> bool:
+        return node.level is Level.TEMPORAL and (node.builtin != "[]" or node.operands[0].level is Level.TEMPORAL)
+
+    found = next(filter(is_liveness, formulas.list_conjuncts(formulas.roots("PROPERTY"))), None)
+    return None if found is None else Trigger(found, is_repaired=repair_table_class(spec.jar) is not None)
+
+
+def find_division_without_integers(spec: Specification) -> Trigger | None:
+    """Find a division in a specification that extends only Naturals, where a subtraction may lead to the dividend."""
+    flow = spec.flow
+    if "Integers" in spec.formulas.tree.modules or not spec.list_calls("Naturals", "-"):
+        return None
+
+    def is_natural(node: Node) -> bool:
+        number = flow.read_number(node)
+        return spec.formulas.origin(node)[1] in ("Len", "Cardinality") if number is None else number >= 0
+
+    divisions = [node for node in flow.nodes if spec.formulas.origin(node) == ("Naturals", "\\div")]
+    uses = [node for node in divisions if not node.operands or not is_natural(node.operands[0])]
+    return _rewrite(uses, [node for node in uses if node.operands][:1], WITH_INTEGERS)

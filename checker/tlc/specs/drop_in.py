@@ -22,14 +22,14 @@ from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.java import Jar, find_java, select_jar, supports_parallel_liveness
 from precede.checker.support.portable import cpu_count
 from ..common.output import ASSUMPTION_FALSE, LIVENESS_WITH_SYMMETRY, TlcOutput
-from ..common.process import TlcProcess
+from ..common.process import EVALUATION_ERRORS, SUCCESS_CODE, TlcProcess
 from ..traces.tla_trace import Failure, MessageHints, TlaTrace
 from .aliased_states import omit_added_field
 from .spec_result import SpecResult
 from .spec_runner import run_session
 from .spec_session import Session
 from .spec_setup import SpecRun
-from .spec_tools import Tools, list_community_jars
+from .spec_tools import Tools
 from .tlc_options import JAVA_OPTION, PassedOptions, read_option, translate_option
 from .workspace import Workspace
 
@@ -39,6 +39,10 @@ VALUED_OPTIONS = (*CLASS_PATH_OPTIONS, "--add-opens", "--add-exports", "--add-mo
 OTHER_OPTION = re.compile(rf"{JAVA_OPTION.pattern}|--.+")
 PROGRAM = re.compile(r"(?:\w+\.)+(?!tla$)\w+|-version")
 """What stands in the place of TLC's main class: a class in a package, such as pcal.trans, or Java's own -version."""
+VIOLATION_CODE_BY_KIND = {
+    "assumption": 10, "postcondition": 10, "deadlock": 11, "invariant": 12, "step": 13, "liveness": 13, "assertion": 14,
+}  # fmt: skip
+"""TLC's exit codes, from its class tlc2.output.EC."""
 PARSED_FILE = re.compile(r"Parsing file (?P<path>.*\.tla)$")
 
 
@@ -71,7 +75,7 @@ class TlcCommandLine:
             self._start = ["-cp", class_path, main_class]
         else:
             jar = select_jar(given)
-            jars = [*map(str, (jar.path, *list_community_jars(jar)))]
+            jars = [*map(str, (jar.path, *jar.community_jars))]
             self._start = ["-cp", os.pathsep.join([*jars, *entries] if given else [*entries, *jars]), main_class]
         self.jar = jar if main_class == MAIN_CLASS else None
 
@@ -174,8 +178,19 @@ def check_answer(run: SpecRun, wait: Callable[[], TlcProcess]) -> SpecResult:
     simulation = result.simulation
     if simulation and process.output.seed is not None:
         simulation = simulation._replace(seed=process.output.seed)
-    tlc_code = process.exit_status.code
+    tlc_code = process.exit_status.code or _find_violation_code(result, run.jar)
     return replace(result, simulation=simulation, printed=(), printed_lines=0, tlc_code=tlc_code)
+
+
+def _find_violation_code(result: SpecResult, jar: Jar) -> int:
+    """Return the exit code that TLC has for the violation in a result; 0 if there is none.
+
+    TLC itself ends with 0 after -continue, and if only a second search has found the violation.
+    """
+    if result.failure is None or result.failure.kind == "error":
+        return SUCCESS_CODE
+    is_error_for_tlc = result.failure.kind == "assertion" and jar.is_old
+    return EVALUATION_ERRORS[0] if is_error_for_tlc else VIOLATION_CODE_BY_KIND[result.failure.kind]
 
 
 class _DropInSession(Session):
@@ -197,9 +212,15 @@ class _DropInSession(Session):
         if not has_answer(process):
             raise EnvironmentProblem("TLC ended before its search")
         _require_same_modules(process.output, self.workspace)
+        if self.setup.original.list_expressions():  # TLC has refused all others
+            self.doubt = "this TLC keeps the backslash in a string of the configuration (tlaplus/tlaplus#1503)"
         if "-difftrace" in self.run.passed.given:  # each state has only the variables that have changed
             process.output.trace = list(accumulate(process.output.trace, operator.or_))
         return process
+
+    def has_started(self, process: TlcProcess) -> bool:
+        """The first search is the user's."""
+        return process is not self._wait()
 
     def find_lack_of_evidence(self, output: TlcOutput) -> str | None:
         """Also doubt a search with the settings that precede's own avoids."""

@@ -11,6 +11,7 @@ from functools import partial
 from typing import NamedTuple
 
 from precede.checker.support.java import LATEST_FIX, Jar
+from ..common import liveness_repair
 from ..common.output import TlcOutput
 from . import defect_triggers as triggers
 from .checked_formulas import CheckedFormulas
@@ -19,6 +20,8 @@ from .syntax_tree import rewrite_spans
 from .workspace import Workspace
 
 NOT_FIXED = "9999"
+QUEUE_IN_MEMORY = 8192
+"""With no more states than this, TLC writes none of its queue to the disk."""
 TAUTOLOGY = 2253
 """The code of TLC's message that a temporal formula is a tautology."""
 
@@ -26,11 +29,13 @@ TAUTOLOGY = 2253
 class Defect(NamedTuple):
     """A wrong answer of the builds from the day `since` to before the day `fixed`. `effect` completes "this TLC".
 
+    `issue` is its number, or else the commit that has fixed it.
+
     `find` returns where a specification may meet it, and the rewriting that avoids it; a `java_option` may do so too.
     With a `symptom`, it can only cause an output of which that is true.
     """
 
-    issue: int
+    issue: int | str
     effect: str
     fixed: str
     find: Callable[[Specification], Trigger | None]
@@ -41,6 +46,11 @@ class Defect(NamedTuple):
     def affects(self, jar: Jar) -> bool:
         """Return whether a TLC has it. One of unknown age may have any."""
         return not jar.sources or self.since <= jar.sources < self.fixed
+
+    @property
+    def reference(self) -> str:
+        """The issue or the commit, in GitHub's notation."""
+        return f"tlaplus/tlaplus{'#' if isinstance(self.issue, int) else '@'}{self.issue}"
 
 
 def _is_violation(output: TlcOutput) -> bool:
@@ -53,6 +63,14 @@ def _is_safety_violation(output: TlcOutput) -> bool:
 
 def _is_liveness_violation(output: TlcOutput) -> bool:
     return output.kind == "liveness"
+
+
+def _may_lack_cycle(output: TlcOutput) -> bool:
+    return output.kind is None and output.finished and (output.distinct or 0) >= liveness_repair.FEWEST_STATES
+
+
+def _may_have_used_disk(output: TlcOutput) -> bool:
+    return (output.distinct or 0) > QUEUE_IN_MEMORY or any("StatePoolWriter" in error for error in output.errors)
 
 
 def _is_tautology_error(output: TlcOutput) -> bool:
@@ -96,15 +114,38 @@ DEFECTS = (
     ),
     # Issue 1302 has the same trigger, and was fixed two weeks earlier.
     Defect(1145, "can get an EXCEPT on an unevaluated function wrong", "2026-02-25", triggers.find_lazy_edit),
-    Defect(725, "can get ENABLED wrong in an instance", LATEST_FIX, triggers.find_enabled_operator),
+    Defect(725, "can get ENABLED wrong in an instance", "2026-03-10", triggers.find_enabled_operator),
     Defect(
         725, "can get ENABLED of a primed call wrong in an instance", NOT_FIXED,
-        partial(triggers.find_enabled_operator, is_lambda_right=True), since=LATEST_FIX,
+        partial(triggers.find_enabled_operator, is_lambda_right=True), since="2026-03-10",
     ),
-    Defect(1407, "can get = and # between sets of functions wrong", NOT_FIXED, triggers.find_compared_function_sets),
+    Defect(1407, "can get = and # between sets of functions wrong", "2026-09-09", triggers.find_compared_function_sets),
     Defect(
-        1432, "can tell functions on empty intervals apart", NOT_FIXED, triggers.find_empty_interval, since="2021-08-23"
+        1432, "can tell functions on empty intervals apart", "2026-09-26", triggers.find_empty_interval,
+        since="2021-08-23",
     ),
+    Defect(
+        "181330706", "gets the domain of a function wrong if a tuple of names follows a list of names", "2026-10-03",
+        triggers.find_tuple_after_list,
+    ),
+    Defect(
+        1487, "forgets the condition of a set when it stores a state, if there is a VIEW", "2026-10-27",
+        triggers.find_filter_with_view, _may_have_used_disk,
+    ),
+    Defect(
+        liveness_repair.ISSUE, "can miss a cycle that violates liveness", liveness_repair.FIXED,
+        triggers.find_temporal_property, _may_lack_cycle,
+    ),
+    Defect(
+        1515, "can ignore an EXCEPT on a function whose value is a condition", "2026-12-04",
+        triggers.find_edited_condition,
+    ),
+    Defect(
+        1532, "can lose the prime of a function whose value is a condition", "2026-12-15",
+        triggers.find_primed_condition,
+    ),
+    Defect("ec64e6925", "lets a tuple of names match a longer tuple", "2026-12-15", triggers.find_tuple_filter),
+    Defect("52a6ba2d8", "can round a negative quotient up", LATEST_FIX, triggers.find_division_without_integers),
     Defect(
         819, "fails on a property that quantifies over an empty set", NOT_FIXED, triggers.find_quantified_property,
         _is_tautology_error, since="2023-06-19",
@@ -121,17 +162,17 @@ class Occurrence(NamedTuple):
 
     @property
     def is_avoidable(self) -> bool:
-        """Whether a rewriting or an option is sure to avoid it."""
-        return bool(self.trigger.edits or self.defect.java_option)
+        """Whether a rewriting, an option or a repaired class is sure to avoid it."""
+        return bool(self.trigger.edits or self.defect.java_option or self.trigger.is_repaired)
 
     def describe(self) -> str:
         """Return a clause for the verdict."""
-        return f"this TLC {self.defect.effect}, as at {self.place} (tlaplus/tlaplus#{self.defect.issue})"
+        return f"this TLC {self.defect.effect}, as at {self.place} ({self.defect.reference})"
 
 
 def find_defects(jar: Jar, workspace: Workspace, formulas: CheckedFormulas, output: TlcOutput) -> list[Occurrence]:
     """Return an occurrence for each defect of this TLC that may have led to the `output` of its search."""
-    specification, found = Specification(workspace, formulas), []
+    specification, found = Specification(workspace, formulas, jar), []
     for defect in DEFECTS:
         is_possible = defect.affects(jar) and (defect.symptom is None or defect.symptom(output))
         if is_possible and (trigger := defect.find(specification)):

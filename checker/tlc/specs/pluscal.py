@@ -23,7 +23,7 @@ from precede.checker.support.errors import EnvironmentProblem, SpecificationErro
 from precede.checker.support.files import write_bytes
 from precede.checker.support.java import find_download_folder
 from .pluscal_map import ALGORITHM, ASSERTION_PLACE, MAPPING_PROGRAM, TRANSLATION, AlgorithmMap
-from .pluscal_names import require_clear_names
+from .pluscal_names import repair_return_labels, require_clear_names
 from .spec_tools import Tools
 from .syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Level, Node, parse_module
 from .workspace import Module, Workspace, read_tla_file
@@ -142,7 +142,7 @@ def _translate(tools: Tools, workspace: Workspace, module: Module, *options: str
         line = re.search(r"line (\d+)", cause)
         place = f"{module.path}:{line[1]}" if line else module.path
         raise SpecificationError(f"{place}: PlusCal: {cause[:MAX_CAUSE]}")
-    return read_tla_file(file)
+    return repair_return_labels(read_tla_file(file))
 
 
 def _compare_translations(tools: Tools, workspace: Workspace, name: str) -> Divergence | None:

@@ -1,20 +1,22 @@
-"""Refuses a PlusCal algorithm in which the translator would silently give a name another meaning than it has there.
+"""Refuses or repairs a translation of PlusCal in which a name silently gets another meaning than in the algorithm.
 
 The translator expands an inner macro first, and then replaces the parameters of the outer one in all of the text, also
 where a `with` binds that name (tlaplus/tlaplus#1224). And it renames local variables that share a name, but not in a
-procedure that merely uses one of them (tlaplus/tlaplus#178).
+procedure that merely uses one of them (tlaplus/tlaplus#178). Until November 2026, it also renamed a shared label
+everywhere but in `call P(); goto L` (tlaplus/tlaplus#1524).
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from itertools import groupby
 from typing import NamedTuple
 
 from precede.checker.support.errors import SpecificationError
 from ..common.config_file import blank, blank_comments
 from .flow_graph import iter_reachable
-from .pluscal_map import ALGORITHM
+from .pluscal_map import ALGORITHM, TRANSLATION
 from .workspace import STRING, Module
 
 HEAD = re.compile(r"\bend\s+\w+|\b(?P<kind>algorithm|macro|procedure|process|define)\b[\s({]*(?P<name>\w+)")
@@ -22,6 +24,10 @@ HEAD = re.compile(r"\bend\s+\w+|\b(?P<kind>algorithm|macro|procedure|process|def
 BRACKETS = {"(": 1, "[": 1, "{": 1, "<<": 1, ")": -1, "]": -1, "}": -1, ">>": -1}
 TOKEN = re.compile(r"<<|>>|\|->|:=|\\?\w+|\S")
 QUANTIFIERS = ("\\A", "\\E", "CHOOSE")
+RENAMED_LABEL = re.compile(r"^\\\* Label (?P<old>\w+) .*changed to (?P<new>\w+)", re.MULTILINE)
+DEFINITION_START = re.compile(r"^(?=\w+(?:\(self\))? ==)", re.MULTILINE)
+ACTION = re.compile(r'(?P<label>\w+)(?:\(self\))? == /\\ pc\b(?s:.*?)= "(?P=label)"')
+RETURN_LABEL = re.compile(r'(?P<field>\bpc +\|-> +)"(?P<label>\w+)"')
 
 
 class Unit(NamedTuple):
@@ -101,6 +107,27 @@ def require_clear_names(module: Module) -> None:
                     f"{module.path}:{unit.line}: PlusCal: {name} in the {unit.kind} {unit.name} is ambiguous, since "
                     f"both {others[0]} and {others[1]} have a variable {name}: rename one of them"
                 )
+
+
+def repair_return_labels(text: str) -> str:
+    """Return a translated module in which each call returns to the new name of a label that the translator has renamed.
+
+    The actions of one process or procedure follow each other, and a call returns to one of them.
+    """
+    translation = TRANSLATION.search(text)
+    old_names = {found["new"]: found["old"] for found in RENAMED_LABEL.finditer(text)}
+    if translation is None or not old_names:
+        return text
+
+    def repair_unit(definitions: list[str]) -> str:
+        labels = [action["label"] for action in map(ACTION.match, definitions) if action]
+        new = {old_names[label]: label for label in labels if label in old_names and old_names[label] not in labels}
+        unit = "".join(definitions)
+        return RETURN_LABEL.sub(lambda found: f'{found["field"]}"{new.get(found["label"], found["label"])}"', unit)
+
+    units = groupby(DEFINITION_START.split(translation[1]), lambda definition: bool(ACTION.match(definition)))
+    repaired = "".join(repair_unit(list(definitions)) for _, definitions in units)
+    return text[: translation.start(1)] + repaired + text[translation.end(1) :]
 
 
 def _read_units(text: str) -> list[Unit]:

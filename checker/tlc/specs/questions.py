@@ -9,7 +9,7 @@ from typing import Any
 
 from rich.text import Text
 
-from precede.checker.core.answers import Answer, add_answers, decide_exit_code, decide_verdict, find_example
+from precede.checker.core.answers import Answer, add_answers, decide_verdict, find_example
 from precede.checker.render.answer_report import arrange_answers
 from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import counted, join_with_and
@@ -97,9 +97,9 @@ class SpecResultWithAnswers(SpecResult):
         return verdict if verdict is Verdict.ERROR else decide_verdict(verdict, self.answers)
 
     @property
-    def exit_code(self) -> int:
-        """The worst exit code of the formulas and the questions."""
-        return decide_exit_code(self.checked.exit_code, self.answers)
+    def failure_codes(self) -> list[int]:
+        """The exit codes of the formulas and the questions."""
+        return [*self.checked.failure_codes, *(answer.exit_code for answer in self.answers)]
 
     @property
     def possible(self) -> dict[str, dict[str, Any]]:

@@ -6,7 +6,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from precede.checker.support.errors import ConfigurationError
-from precede.checker.support.java import HOW_TO_UPDATE, LATEST_FIX
+from precede.checker.support.java import HOW_TO_UPDATE
+from precede.checker.support.stop_reason import raise_if_interrupted
 from ..common.config_file import ConfigFile
 from ..common.output import ASSUMPTION_FALSE, TlcOutput
 from ..common.process import TlcProcess
@@ -21,13 +22,14 @@ from .spec_tools import Search
 def avoid_known_defects(session: Session, search: Search, first: TlcProcess) -> TlcProcess:
     """Repeat a `search` in a copy that avoids the defects which its `first` run may have met. Return the run to trust.
 
-    If they cannot be avoided, set the session's `doubt`.
+    If they cannot be avoided, set the session's `doubt`. Raises KeyboardInterrupt if that ends the second search.
     """
     output, tools = first.output, session.tools
     has_answer = first.finished or output.kind or (output.errors and not first.stopped)
     if not has_answer or output.out_of_memory or tools.stopped or session.formulas is None:
         return first
     found = find_defects(session.run.jar, session.workspace, session.formulas, output)
+    found = [one for one in found if not (one.trigger.is_repaired and session.has_started(first))]
     occurrences = [one for one in found if one.defect.issue not in session.avoided_defects]
     if not occurrences:
         return first
@@ -37,6 +39,7 @@ def avoid_known_defects(session: Session, search: Search, first: TlcProcess) -> 
     workspace = session.workspace.copy()
     if (options := avoid_defects(workspace, occurrences)) is not None:
         second = tools.run_tlc(replace(search, workspace=workspace, java_options=options), tools.patience)
+        raise_if_interrupted(second.stopped)
         # An error may be due to the rewriting, unless the first search had one that the defect explains.
         is_next_error = is_error and is_symptom and second.output.has_begun and not second.stopped
         if _has_verdict(second) or is_next_error:
@@ -45,11 +48,13 @@ def avoid_known_defects(session: Session, search: Search, first: TlcProcess) -> 
                 return first
             session.use_rewriting(workspace, options)
             session.avoided_defects |= {occurrence.defect.issue for occurrence in occurrences}
-            session.caveats.append(f"in a copy that was rewritten because {cause}")
+            is_rewritten = not all(occurrence.trigger.is_repaired for occurrence in occurrences)
+            how = "a copy that was rewritten" if is_rewritten else "a second search,"
+            session.caveats.append(f"in {how} because {cause}")
             return avoid_known_defects(session, search, second)
-        cause += ", and a search that avoids this failed"
+        cause += f", and a search that avoids this {'did not finish' if second.stopped else 'failed'}"
     if is_symptom or not is_error:  # any other error is most likely the user's
-        session.doubt = f"{cause}; {HOW_TO_UPDATE}" if session.run.jar.sources < LATEST_FIX else cause
+        session.doubt = cause if session.run.jar.is_current else f"{cause}; {HOW_TO_UPDATE}"
     return first
 
 

@@ -17,7 +17,7 @@ from itertools import groupby, islice, zip_longest
 from pathlib import Path
 
 from precede.checker.support.errors import EnvironmentProblem
-from precede.checker.support.java import HOW_TO_UPDATE, INSTALL_COMMAND, JAR_VARIABLE, Jar
+from precede.checker.support.java import HOW_TO_UPDATE, INSTALL_COMMAND, Jar
 from precede.checker.support.shell import format_command
 from ..common.config_file import ConfigFile
 from ..common.output import TlcOutput
@@ -27,7 +27,6 @@ from ..traces.tla_trace import SPAN, STACK_ENTRY, locate_error
 from .syntax_tree import SyntaxTree
 from .workspace import Workspace
 
-CHOSEN_JAR = ("--jar", JAR_VARIABLE)
 NEWER_MODULES = ("TLCExt", "Json")
 COMMUNITY_MODULES = re.compile(
     "BagsExt|Bitwise|CSV|Combinatorics|DifferentialEquations|DyadicRationals|FiniteSetsExt|Folds|Functions|GraphViz|"
@@ -55,6 +54,8 @@ CONSEQUENCE = re.compile(rf"{UNPRINTABLE_STATE}|Failed to recover the \w+ state|
 LINKAGE_ERROR = re.compile(r"java\.lang\.(?:NoClassDefFound|NoSuchMethod|NoSuchField|IncompatibleClassChange)Error")
 """What Java says if a library was compiled for another version of TLC."""
 SYNTAX_ERROR = "***Parse Error***"
+CHANGED_PRECEDENCE = re.compile(r"Precedence conflict between ops (SUBSET|UNION) [^\\]* and \\(?!X|times)")
+"""What TLC says since November 2026 if one of these stands before an operand of a union or a difference."""
 ACTION_IN_TEMPORAL = "has both temporal formula and action as arguments"
 UNARY_MINUS = "-."  # as SANY names it
 UNHANDLED_FORMULA = "cannot handle the temporal formula"
@@ -177,6 +178,9 @@ def _explain_syntax_error(text: str, module: str, workspace: Workspace, jar: Jar
     message = f"{workspace.locate(module, line)}: syntax error: {_shorten(cause)}"
     if opened and int(opened[1]) != line:
         message += f"; the unfinished part begins at {workspace.locate(module, int(opened[1]))}"
+    if prefix := CHANGED_PRECEDENCE.search(cause):
+        remedy = f"put {prefix[1]} and its operand in parentheses, which an older TLC did not need"
+        message = f"{message.removesuffix('.')}; {remedy}"
     if jar.is_old and "Lexical" in cause and not re.sub(r'".*"', "", workspace.read_source(module)).isascii():
         message += f"; Unicode symbols need a newer TLC: {HOW_TO_UPDATE}"
     return message
@@ -200,7 +204,7 @@ def _advise_on_module(name: str, workspace: Workspace, jar: Jar) -> str:
             "it is one of the CommunityModules: name the folder `modules` of github.com/tlaplus/CommunityModules "
             f"with --library, or let `{INSTALL_COMMAND}` download them with a current TLC"
         )
-        advice += f"; then do without {jar.origin}" if jar.origin.endswith(CHOSEN_JAR) else ""
+        advice += f"; then do without {jar.origin}" if jar.is_chosen else ""
     else:
         advice = f"put {name}.tla beside the specification, or name its folder with --library"
     # The user's module may only share the name of a published one, and a neighbouring project's copy may differ.
@@ -217,7 +221,7 @@ def _is_published(module: str) -> bool:
 
 def lacks_download(lines: Sequence[str], jar: Jar) -> bool:
     """Return whether SANY misses a module that the same command would find after `precede tlc --install`."""
-    return any(map(_is_published, MISSING_MODULE.findall("\n".join(lines)))) and not jar.origin.endswith(CHOSEN_JAR)
+    return any(map(_is_published, MISSING_MODULE.findall("\n".join(lines)))) and not jar.is_chosen
 
 
 def _find_nearby(module: str, tops: Sequence[Path]) -> list[str]:

@@ -15,7 +15,7 @@ from precede.checker.render.report import STYLES, fit_lines
 from precede.checker.support.errors import STUCK, UNFAIR_CYCLE, VIOLATED, ModelError
 from precede.checker.support.formats import TLC_SPEC
 from precede.checker.support.progress import counted, join_with_and
-from precede.checker.support.verdicts import Verdict, verdict_exit_code
+from precede.checker.support.verdicts import Verdict
 from ..common.coverage import ActionCount, format_action_counts
 from ..common.output import Reported
 from ..common.process import UNLIMITED_WALKS, Simulation
@@ -23,6 +23,7 @@ from ..traces.findings import MAX_NAME, Finding, shorten
 from ..traces.tla_trace import Failure, TlaTrace
 from ..traces.trace_text import counterexample_lines, postcondition_lines
 
+KIND_CODES = {"deadlock": STUCK, "liveness": UNFAIR_CYCLE}
 MAX_PRINTED_LINES = 100
 MAX_LISTED_VIOLATIONS = 20
 MAY_END = "if runs are meant to end, give --no-deadlock, or write CHECK_DEADLOCK FALSE"
@@ -112,7 +113,7 @@ class SpecResult(JobResult):
     verbose: bool = False
     """Whether the text has the whole explanation, and not only its reason."""
     tlc_code: int | None = None
-    """With --drop-in, TLC's own exit code, which replaces that of the verdict."""
+    """With --drop-in, the exit code in TLC's numbering, which replaces that of the verdict."""
     announced: str | None = None
     """The summary of the violation, if the command has printed it already. The text then leaves it out."""
     trace_file: str | None = None
@@ -138,13 +139,16 @@ class SpecResult(JobResult):
         return None if self.generated_states is None else max(0, self.generated_states - (self.initial_states or 1))
 
     @property
+    def failure_codes(self) -> list[int]:
+        """11 for a deadlock, 12 for a violation of safety, and 13 for one of liveness."""
+        return [KIND_CODES.get(self.failure.kind, VIOLATED)] if self.failure else []
+
+    @property
     def exit_code(self) -> int:
-        """0 holds, 3 incomplete, 11 deadlock, 12 safety, 13 liveness, 75 or 76 an evaluation error."""
+        """The code of the verdict, unless it is that of an error or TLC's own."""
         if self.tlc_code is not None:
             return self.tlc_code
-        if self.failure is None:
-            return verdict_exit_code(self.verdict)
-        return {"deadlock": STUCK, "liveness": UNFAIR_CYCLE, "error": self.error_code}.get(self.failure.kind, VIOLATED)
+        return self.error_code if self.verdict is Verdict.ERROR else super().exit_code
 
     def lines(self) -> list[Text]:
         """Return the verdict and the counts, then the counterexample, coverage, printed values and warnings."""
@@ -213,7 +217,7 @@ class SpecResult(JobResult):
         if self.depth and self.has_behaviours:
             figures.append(f"depth {self.depth:,}")
         files = f"{self.spec.name} with {self.config.name}" if self.config else self.spec.name
-        return f"{files}: {', '.join([*figures, f'{self.seconds:.1f} s'])}"
+        return f"{self.version}, on {files}: {', '.join([*figures, f'{self.seconds:.1f} s'])}"
 
     def as_json(self) -> dict[str, Any]:
         """Return the document of `--json`."""

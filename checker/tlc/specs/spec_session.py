@@ -83,7 +83,7 @@ class Session:
         """The clauses that qualify the verdict in its own line. `warnings` are notes below the result."""
         self.doubt: str | None = None
         """Why TLC's answer cannot be trusted, such as a defect that could not be avoided."""
-        self.avoided_defects: set[int] = set()
+        self.avoided_defects: set[int | str] = set()
         """The issues of the `known_defects` that the text has been rewritten for."""
         self.counterexamples = CounterexampleBuilder(
             tools, self.search, background, lambda: self.formulas, self.warnings.append
@@ -113,6 +113,10 @@ class Session:
                 record_output(output.path, output.kind)
         pluscal.require_current_translations(self.divergences)
         return process
+
+    def has_started(self, process: TlcProcess) -> bool:
+        """Return whether precede has chosen the command line of a search."""
+        return True
 
     def _poll_translations(self) -> None:
         """End the search of an outdated translation at once: it may have no end."""

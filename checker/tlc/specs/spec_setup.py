@@ -58,6 +58,8 @@ class SpecRun:
     hints: MessageHints = NO_HINTS
     passed: PassedOptions = field(default_factory=PassedOptions)
     """Options of TLC and of Java."""
+    start_options: Sequence[str] = ()
+    """Options of Java that only let the programs of the jar start sooner."""
     verbose: bool = False
     question: str | None = None
     """A state predicate of --possible. Its negation is then the only formula that is checked."""

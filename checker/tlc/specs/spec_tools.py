@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from precede.checker.support.errors import INCOMPLETE, EnvironmentProblem
-from precede.checker.support.java import Jar, find_java, supports_parallel_liveness
+from precede.checker.support.java import find_java, supports_parallel_liveness
 from precede.checker.support.java_choice import choose_locale
 from precede.checker.support.stop_reason import time_is_up
 from precede.checker.support.subprocesses import PIPE, CompletedProcess, ManagedProcess, TimeoutExpired
@@ -39,7 +39,6 @@ FREQUENT_PROGRESS_OPTION = "-Dtlc2.TLC.progressInterval=2"
 """In seconds. A current TLC also checks liveness on the states so far at this interval, which costs a fifth."""
 QUICK_START_OPTIONS = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 """For programs that end within seconds, in which Java's optimising compiler and parallel collector only cost time."""
-COMMUNITY_JARS = ("CommunityModules-deps.jar", "CommunityModules.jar")
 TOOL_SECONDS = 120
 MIN_TOOL_SECONDS = 2
 """Even a shorter time limit lets the translator finish, so that there is a specification to report on."""
@@ -156,6 +155,7 @@ class Tools:
         is_long_liveness = search.may_count_coverage and search.config.names("PROPERTY") and not run.simulation
         java_options = [*JAVA_OPTIONS, *(() if is_long_liveness else [FREQUENT_PROGRESS_OPTION]), *run.passed.java]
         java_options += [
+            *run.start_options,
             *self.java_options,
             *search.java_options,
             f"-DTLA-Library={os.pathsep.join(map(str, folders))}",
@@ -167,6 +167,7 @@ class Tools:
             self.java, run.jar.path, workspace.folder, str(workspace.folder.absolute() / workspace.root), workers,
             run.memory_limit, dump=False, options=options, checks_deadlock=search.checks_deadlock,
             more_jars=self.list_library_jars(workspace), java_options=java_options,
+            checks_liveness=bool(config.names("PROPERTY")),
         )  # fmt: skip
         seconds_left = None if run.time_limit is None else max(run.time_limit - self.seconds, MIN_SEARCH_SECONDS)
         if patience is not None and seconds_left is not None and seconds_left <= patience:
@@ -206,7 +207,7 @@ class Tools:
         Raises ToolStopped, or EnvironmentProblem if it does not end.
         """
         class_path = os.pathsep.join(map(str, [self.run.jar.path, *self.list_library_jars(workspace), *classes]))
-        options = [*JAVA_OPTIONS, *QUICK_START_OPTIONS, f"-Djava.io.tmpdir={workspace.folder}"]
+        options = [*JAVA_OPTIONS, *QUICK_START_OPTIONS, *self.run.start_options, f"-Djava.io.tmpdir={workspace.folder}"]
         command = [self.java, *options, "-cp", class_path, main_class, *arguments]
         limit, deadline = self.run.time_limit, self.seconds + TOOL_SECONDS
         with ManagedProcess(
@@ -230,9 +231,4 @@ class Tools:
 
     def list_library_jars(self, workspace: Workspace) -> list[Path]:
         """Return the user's jars, and those of the CommunityModules that lie beside TLC's."""
-        return [*workspace.jars, *list_community_jars(self.run.jar)]
-
-
-def list_community_jars(jar: Jar) -> list[Path]:
-    """Return the jars of the CommunityModules that lie beside TLC's."""
-    return [path for path in map(jar.path.with_name, COMMUNITY_JARS) if path.is_file()]
+        return [*workspace.jars, *self.run.jar.community_jars]

@@ -231,11 +231,11 @@ class ValueFlow:
             return [(body, count) for body in node.findall("body/*")]
         return [(symbol, count)]
 
-    def find_lazy_edits(self) -> list[Node]:
+    def find_lazy_edits(self, includes_infinite: bool = False) -> list[Node]:
         """Return the EXCEPTs on a value in which a function may be unevaluated.
 
         TLC leaves `[x \\in S |-> e]` so if S is no list of members, and while it evaluates a recursive function or the
-        f of an `f[x]`. One with an infinite domain stays so for ever, and is always read rightly.
+        f of an `f[x]`. One with an infinite domain stays so for ever, and counts only with `includes_infinite`.
         """
         edits = [node for node in self.nodes if node.builtin == "$Except"]
         own = [node for node in self.nodes if node.span.module not in STANDARD_MODULES]
@@ -245,12 +245,17 @@ class ValueFlow:
 
         def is_lazy(value: Entered) -> bool:
             node, _ = value
-            domains = {self.formulas.origin(self.formulas.unfold(one)) for one in node.sets}
-            is_own = node.span.module not in STANDARD_MODULES
-            return node.builtin in FUNCTIONS and node in lazy and is_own and domains.isdisjoint(INFINITE_SETS)
+            if node.builtin not in FUNCTIONS or node.span.module in STANDARD_MODULES:
+                return False
+            return includes_infinite if any(map(self._is_infinite, node.sets)) else node in lazy
 
         graph = FlowGraph[Entered]([(node.operands[0], False) for node in edits], self._list_unevaluated, is_lazy)
         return [node for node in edits if (node.operands[0], False) in graph.reaching]
+
+    def _is_infinite(self, node: Node) -> bool:
+        """Return whether a set is Nat, Int or `Seq(S)`, perhaps under another name."""
+        names = self.formulas.walk([node], lambda one: [] if one.operands or one.sets else self.formulas.expand(one))
+        return any(self.formulas.origin(name) in INFINITE_SETS for name in names)
 
     @cached_property
     def functions_on_lazy_sets(self) -> set[Node]:

@@ -41,17 +41,3 @@ class Later(InOrder):
     def internal(self, state):
         out = self.drain(state)
         return Step(state, delivered=list(reversed(out))) if out else None
-
-class Swaps(Queue):
-    """It has no loop, so the prover can translate it."""
-
-    def start(self, me, processes):
-        return ()
-
-    def send(self, state, message):
-        return Step(state, [Packet(message.sender, d, message, 0) for d in message.dests])
-
-    def receive(self, state, packet):
-        if not state:
-            return Step((*state, packet.message))
-        return Step(state[1:], delivered=(packet.message, state[0]))

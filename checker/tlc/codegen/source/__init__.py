@@ -10,6 +10,7 @@ fold or a recursive operator. The operations on lists, dicts and sets are define
 - `expressions`, `attributes`, `comprehensions`, `targets`, `statements` and `loops` walk the syntax tree, with the help
   of `liveness`. `calls` and `functions` translate calls.
 - `algorithm` infers the types of the state and the packets, and `system` connects the result to the network.
+- `properties` translates the user's properties, with these types.
 
 A `Value` is a TLA+ expression (`tla` is the module `syntax`) with its Python `Type`. A type has a `kind`, such as "set"
 or "record" (any object with named fields), the types of its `parts`, and `alternatives` if it is a union. NEVER is the

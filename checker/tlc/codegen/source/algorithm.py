@@ -12,6 +12,7 @@ from functools import partial
 from types import MethodType
 
 from precede.checker.core.model_hooks import find_hooks
+from precede.checker.core.properties import UserProperty
 from precede.checker.prover.trusted.symexec.errors import first_with_others, locate_errors, source_location
 from precede.models import Model, Packet, Signal, Step
 from . import calls, expressions, operators, statements
@@ -21,6 +22,7 @@ from .containers import Containers, DictOrderMatters
 from .context import Context, Outcome, fold_exits
 from .datatypes import INT, MAX_ROUNDS, MESSAGE, NEVER, NONE, UNBOUNDED_NESTING, Type, join, join_all, set_type
 from .functions import bind_arguments, create_operator, open_operator, read_function
+from .properties import ModelTypes, translate_properties
 from .syntax import Name, Operator
 from .values import Unreachable, Untranslatable, Value, build_collection, narrow, refuse_on_failure, require_data
 
@@ -39,6 +41,8 @@ class Algorithm:
     keeps_dict_order: bool
     is_coarser: bool
     """Whether Python may tell states apart that are equal in TLA+."""
+    properties: Sequence[Operator]
+    """The formulas for the user's properties. They refer to the variables and the actions of `system`."""
 
 
 class Translator(Context):
@@ -57,8 +61,8 @@ class Translator(Context):
         return calls.call(self, callee, args, keywords or {})
 
 
-def translate_model(model: Model, constants: Sequence[str] = ()) -> Algorithm:
-    """Translate a model, with dicts as functions unless their order matters. Raises Unsupported.
+def translate_model(model: Model, constants: Sequence[str] = (), properties: Sequence[UserProperty] = ()) -> Algorithm:
+    """Translate a model and properties, with dicts as functions unless their order matters. Raises Unsupported.
 
     The numeric parameters in `constants` appear by name, and all others by value.
     """
@@ -66,10 +70,12 @@ def translate_model(model: Model, constants: Sequence[str] = ()) -> Algorithm:
         if _defines(model, "joint"):
             error = Untranslatable("a generated module has no joint steps", "use `precede check`")
             raise error.at(source_location(model.joint))
+        if model.semantic and not model.direct:
+            raise Untranslatable("a generated module has semantic order only for a direct model", "use `precede check`")
         try:
-            return _Inference(model, Containers(keeps_dict_order=False), constants).run()
+            return _Inference(model, Containers(keeps_dict_order=False), constants).run(properties)
         except DictOrderMatters:
-            return _Inference(model, Containers(keeps_dict_order=True), constants).run()
+            return _Inference(model, Containers(keeps_dict_order=True), constants).run(properties)
 
 
 def _defines(model: Model, method: str) -> bool:
@@ -89,7 +95,7 @@ class _Inference:
         self.state = self.control = self.signal = NEVER
         self.operators: dict[str, Operator] = {}
 
-    def run(self) -> Algorithm:
+    def run(self, properties: Sequence[UserProperty]) -> Algorithm:
         """Translate until the types are stable."""
         context = self.context
         for _ in range(MAX_ROUNDS):
@@ -102,10 +108,12 @@ class _Inference:
                 if context.errors:
                     raise first_with_others(context.errors)
                 self._require_stored_order(parts)
+                formulas = self._translate_properties(properties)
                 self._translate_facts()
                 is_coarser = any(type_.is_mutable for type_ in types)
                 is_mixed = any(part.without_none.kind == "union" for part in parts)
-                return Algorithm(self.operators, self.state, is_mixed, context.containers.keeps_dict_order, is_coarser)
+                keeps_dict_order = context.containers.keeps_dict_order
+                return Algorithm(self.operators, self.state, is_mixed, keeps_dict_order, is_coarser, formulas)
         raise Untranslatable(f"{UNBOUNDED_NESTING} in the state or the packets", "refer to a message by its id")
 
     def _require_stored_order(self, parts: Sequence[Type]) -> None:
@@ -118,6 +126,16 @@ class _Inference:
     def _packet(self) -> Type:
         return Type("record", (INT, INT, MESSAGE, self.control), Packet, Packet._fields)
 
+    @property
+    def _signal(self) -> Type:
+        return Type("record", (INT, INT, self.signal), Signal, Signal._fields)
+
+    def _translate_properties(self, properties: Sequence[UserProperty]) -> list[Operator]:
+        # A direct model takes steps by itself only under semantic order.
+        methods = self.operators if self.model.semantic or not self.model.direct else ()
+        types = ModelTypes(self.state, self._packet, self._signal, methods)
+        return translate_properties(self.context, self.model, types, properties)
+
     def _translate_steps(self) -> None:
         self.context.errors, self.context.summaries = [], {}
         self.state = join(self.state, self._translate("start", "InitialState", [INT], require_data))
@@ -126,7 +144,7 @@ class _Inference:
         self._translate_handler("send", MESSAGE)
         self._translate_handler("receive", self._packet)
         if self.signal != NEVER:
-            self._translate_handler("signal", Type("record", (INT, INT, self.signal), Signal, Signal._fields))
+            self._translate_handler("signal", self._signal)
         if _defines(self.model, "internal"):
             self._translate_handler("internal")
         if "optional" in find_hooks(self.model):

@@ -16,11 +16,13 @@ from precede.models import Model
 from . import syntax as tla
 from .containers import get_field
 from .context import Context, Frame
-from .datatypes import INT, NONE, STATIC
+from .datatypes import INT, NONE, STATIC, STR
 from .liveness import find_read_names
 from .operators import is_written
 from .unions import build_type_test
 from .values import Choice, Place, Untranslatable, Value, choose_value, from_python, narrow
+
+NAMED_TYPES = (int, str, set, frozenset)
 
 
 class Closure(NamedTuple):
@@ -72,8 +74,20 @@ def look_up(context: Context, name: str) -> Value:
             return from_python(function.__closure__[code.co_freevars.index(name)].cell_contents)
         for scope in (function.__globals__, vars(builtins)):
             if name in scope:
-                return from_python(scope[name])
+                return name_constant(context, name, scope[name])
     raise Untranslatable(f"the translation has no value for `{name}` here", "assign it, or pass it as an argument")
+
+
+def name_constant(context: Context, name: str, constant: Any) -> Value:
+    """Translate a constant of a module or a class. A number, a string or a collection keeps its name."""
+    value = from_python(constant)
+    # A string inside a tuple may be a tag or a key, which the translation must see.
+    is_table = type(constant) in (tuple, list) and STR not in value.type.walk()
+    if value.type == STATIC or not (type(constant) in NAMED_TYPES or is_table) or value.expr == tla.EMPTY:
+        return value
+    definition = context.named_constants.setdefault((name, value.expr), tla.Operator(name))
+    definition.body = value.expr
+    return replace(value, expr=definition)
 
 
 def get_attribute(context: Context, owner: Value, name: str) -> Value:
@@ -94,7 +108,8 @@ def get_attribute(context: Context, owner: Value, name: str) -> Value:
     if owner.type == STATIC or isinstance(constant, Enum):
         if not hasattr(constant, name):
             raise Untranslatable(f"the attribute `{name}` is not found")
-        return from_python(getattr(constant, name))
+        found = getattr(constant, name)
+        return name_constant(context, name, found) if _is_constant_of(constant, name) else from_python(found)
     if name == "__class__":
         return context.call(to_static(type), [owner])
     if any(name in type_.names and type_.cls is not dict for type_ in owner.type.alternatives):
@@ -140,4 +155,8 @@ def _get_class_attribute(context: Context, owner: Value, classes: tuple[type, ..
         return to_static(Method(owner, name))
     if inspect.isdatadescriptor(found):
         raise Untranslatable(f"the attribute `{name}` of {home.__name__} is not translated")
-    return from_python(found)
+    return name_constant(context, name, found) if _is_constant_of(home, name) else from_python(found)
+
+
+def _is_constant_of(owner: object, name: str) -> bool:
+    return inspect.ismodule(owner) or (isinstance(owner, type) and name.isupper())

@@ -20,8 +20,9 @@ from . import operators
 from . import syntax as tla
 from .attributes import Closure, Method, get_attribute, to_static
 from .context import Context
+from .datatypes import NONE
 from .functions import bind_arguments, call_function, inline, read_function
-from .library import FUNCTIONS, build_dict
+from .library import FUNCTIONS, build_dict, set_dependency
 from .methods import call_method, invoke
 from .values import Choice, Place, Untranslatable, Value, Variable, build_collection, build_record, from_python
 
@@ -159,10 +160,10 @@ def _construct_named_tuple(context: Context, cls: Any, args: Sequence[Value], ke
             constructor = "AtomicStep"
         else:
             context.require_order(lists["delivered"].type.order)
-        fields = {"state": fields["state"], **lists}
+        event, fields = fields["depends_on"], {"state": fields["state"], **lists}
     result = build_record(cls, fields)
     if cls in (Packet, Signal):
         context.embedded += result.contains
     if constructor:
-        return replace(result, expr=tla.call(constructor, *(part.expr for part in fields.values())))
-    return result
+        result = replace(result, expr=tla.call(constructor, *(part.expr for part in fields.values())))
+    return set_dependency(result, event) if cls is Step and event.type != NONE else result

@@ -70,7 +70,7 @@ def replace_field(owner: Value, name: str, new: Value) -> Value:
 def to_position(sequence: Value, index: Value) -> Expr:
     """Convert an index of Python, from 0 or from the end, to one of TLA+."""
     expr = to_number(index)
-    if (offset := tla.get_number(expr) or 0) < 0:
+    if (offset := tla.evaluate_number(expr) or 0) < 0:
         return tla.shift(tla.call("Len", sequence.expr), offset + 1)
     return tla.shift(expr, 1)
 

@@ -106,6 +106,8 @@ class Context(Memory, ABC):
         """The result of each factory of a defaultdict."""
         self.constants: set[tuple[int, str]] = set()
         """The numbers that become constants of the module, by the `id` of the model and the name of its attribute."""
+        self.named_constants: dict[tuple[str, Expr], tla.Operator] = {}
+        """The definition for each constant of a Python module or class, by its name and its value."""
         self.depth = 0
         """The number of calls that are being translated."""
 

@@ -78,8 +78,10 @@ def _evaluate_node(context: Context, node: ast.expr) -> Value:
         case ast.UnaryOp(ast.USub() | ast.Invert() as op, operand):
             offset = 1 if isinstance(op, ast.Invert) else 0  # ~x is -(x + 1)
             expr = tla.shift(to_number(evaluate(context, operand)), offset)
-            known = tla.get_number(expr)
-            return Value(tla.prefix("-", expr), INT) if known is None else from_python(-known)
+            if (known := tla.evaluate_number(expr)) is None:
+                return Value(tla.prefix("-", expr), INT)
+            is_literal = tla.get_number(expr) is not None
+            return from_python(-known) if is_literal else Value(tla.prefix("-", expr), INT, -known)
         case ast.BoolOp(op, operands):
             return _evaluate_boolean(context, op, operands)
         case ast.IfExp(condition, then, otherwise):

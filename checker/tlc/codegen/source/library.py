@@ -307,12 +307,19 @@ def copy_value(context: Context, value: Value) -> Value:
 def replace_fields(context: Context, owner: Value, /, **fields: Value) -> Value:
     """Translate `dataclasses.replace` and `_replace`."""
     for name, new in fields.items():
-        if owner.type.cls is Step and name != "state":
-            if name == "name":
-                continue
-            new = to_sequence(context, new)
-        owner = replace_field(owner, name, new)
+        if owner.type.cls is not Step or name == "state":
+            owner = replace_field(owner, name, new)
+        elif name == "depends_on":
+            owner = set_dependency(owner, new)
+        elif name != "name":
+            owner = replace_field(owner, name, to_sequence(context, new))
     return copy_value(context, owner)
+
+
+def set_dependency(step: Value, event: Value) -> Value:
+    """Return a Step of semantic order with the number of the event on which it depends."""
+    type_ = replace_field(step, "depends_on", event).type
+    return replace(step, expr=tla.call("DependentOn", step.expr, event.expr), type=type_)
 
 
 def _insert_ordered(name: str, context: Context, items: Value, item: Value, *, key: Value | None = None) -> None:

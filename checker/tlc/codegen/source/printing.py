@@ -30,12 +30,17 @@ class Printer:
         self._started: set[Operator] = set()
 
     def print(self, operators: Sequence[Operator]) -> list[str]:
-        """Return the definitions of these operators, which keep their names, and of all that they use."""
+        """Return the definitions of these operators, which keep their names, and of all new ones that they use."""
+        printed = len(self.paragraphs)
         self._operators |= {operator: operator.hint for operator in operators}
         self._taken.update(self._operators.values())
         for operator in operators:
             self._define(operator)
-        return self.paragraphs
+        return self.paragraphs[printed:]
+
+    def pass_later_names(self) -> None:
+        """Go on below the text that defines the `later` names, where not even a bound name may be one of them."""
+        self._taken |= self._later
 
     def format(self, expr: Expr) -> str:
         """Return the text of an expression without names, as the indented body of a definition."""

@@ -107,6 +107,19 @@ def get_number(expr: Expr) -> int | None:
     return int(expr.form) if isinstance(expr, Node) and expr.tag == "number" else None
 
 
+def evaluate_number(expr: Expr) -> int | None:
+    """Return the value of an integer literal or a named one, perhaps negated or plus a literal; or None."""
+    base, offset = split_offset(expr)
+    if isinstance(base, Operator):
+        value = evaluate_number(base.body)
+    elif len(negated := match(base, "-")) == 1:
+        value = evaluate_number(negated[0])
+        value = value and -value
+    else:
+        value = evaluate_number(base) if base is not expr else get_number(base)
+    return None if value is None else value + offset
+
+
 def string(text: str) -> Node:
     """A string."""
     return Node(json.dumps(text, ensure_ascii=False), tag="string")
@@ -223,7 +236,7 @@ def relate(left: Expr, symbol: str, right: Expr) -> Node:
 def split_offset(expr: Expr) -> tuple[Expr, int]:
     """Split `x + 1` into x and 1."""
     for symbol, sign in (("+", 1), ("-", -1)):
-        if (args := match(expr, symbol)) and (offset := get_number(args[1])) is not None:
+        if len(args := match(expr, symbol)) == 2 and (offset := get_number(args[1])) is not None:
             return args[0], sign * offset
     return expr, 0
 
