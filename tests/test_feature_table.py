@@ -102,6 +102,7 @@ SPECIAL_EXAMPLES = {
         "rst --property TotalOrder",
         "mine.py:Clocks --property mine.py:of_all",
     ],
+    ("TotalOrder, or your own property across processes", "tlc"): ["mine.py:Clocks --property mine.py:of_all"],
     # These proofs take many seconds, and this `run` needs a declaration. tests/prover/ has them.
     ("messages to oneself", "prove"): [],
     ("messages to oneself", "run"): [],

@@ -172,7 +172,7 @@ def test_no_guide_sends_its_reader_into_the_tests() -> None:
 
 def test_the_readme_names_the_two_commands() -> None:
     for command in (
-        "-e . && .venv/bin/precede demo --install-java",
+        "-e . && .venv/bin/precede demo --install-java --install-tlc",
         "-c .ci/constraints.txt -e '.[test]' && .venv/bin/pytest",
     ):
         assert f"\npython3 -m venv .venv && .venv/bin/pip install {command}\n" in PAGES["README.md"]

@@ -173,7 +173,7 @@ def test_equal_different_and_not_comparable_figures_are_told_apart():
     assert render_comparison(make_result(HOLDS), depth=4).count("   different") == 1
     stopped = render_comparison(make_result(HOLDS), verdict="incomplete", stopped="the time limit of 3 s was reached")
     assert stopped.count("   not comparable") == 4 and "TLC is incomplete: the time limit" in stopped
-    assert "precede and TLC with 1 worker" in render_comparison(make_result(HOLDS), verdict="incomplete", version=None)
+    assert "precede and TLC, with 1 worker" in render_comparison(make_result(HOLDS), verdict="incomplete", version=None)
 
 
 @pytest.mark.parametrize(("size", "text"), [(1024, "1 KiB"), (2**27, "128 MiB"), (3 * 2**29, "1.50 GiB")])

@@ -11,7 +11,6 @@ import pytest
 from hypothesis import note
 
 from precede import prove
-from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.prover.invariants.network.relations import find_relations
 from precede.checker.prover.trusted.symexec.errors import Unsupported
@@ -167,13 +166,13 @@ def test_tla_refuses_a_defaultdict_that_is_only_local():
     changes = {"send": "e = defaultdict(int); e[s['me']] = 1", "control": "dict(e)"}
     model = load("from collections import defaultdict\n" + MODEL.format_map(HARMLESS | changes)).M
     with pytest.raises(Unsupported, match="keys that reading adds"):
-        generate_module(load_model(model), "M", Bounds())
+        generate_module(load_model(model), "M")
 
 
 def test_tla_leaves_out_the_entries_that_reading_adds_to_a_defaultdict():
     changes = {"matrix": "defaultdict(int)", "receive": "s['M'][p.sender] += s['M'][s['me']]"}
     model = load("from collections import defaultdict\n" + MODEL.format_map(HARMLESS | changes).replace("ROW}", "0}")).M
-    assert re.search(r"#\s+0|\b0\s+#", generate_module(load_model(model), "M", Bounds()).split("M_after_receive")[1])
+    assert re.search(r"#\s+0|\b0\s+#", generate_module(load_model(model), "M").split("M_after_receive")[1])
     assert map_value(defaultdict(int, {1: 0, 2: 5})) == {(2, 5)}
 
 
