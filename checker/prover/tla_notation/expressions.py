@@ -14,8 +14,6 @@ comprehension `item for bound if test`; `symexec.values` defines the other class
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
-from typing import NamedTuple
 
 from precede.models import Message
 from ..trusted.smt import terms as smt
@@ -25,10 +23,9 @@ from ..trusted.symexec.encoding.shapes import arbitrary_value
 from ..trusted.symexec.errors import Unsupported
 from ..trusted.symexec.operations.dicts import default_value, is_defaultdict
 from ..trusted.symexec.values import LOGGER, SEQUENCES, Branch, Maybe, SymCollection, SymString, SymTuple, Value
-from ..trusted.symexec.values.queue_heads import HeadChoice
 from .layout import enclose, format_record, join_with, lay_out, quote
 from .stored_values import find_queue, key_expressions
-from .terms import DOMAINS, Let, Names, TermWriter
+from .terms import DOMAINS, Names, TermWriter
 
 _ACCESS = re.compile(r"[\w.\[\]]+")
 """A name with fields and indexes, such as `M[i][d]`."""
@@ -36,40 +33,16 @@ _STORED_SET = re.compile(r"[\w.]+(\[(i|packet.to)\])?")
 """A set of the running process or of its packet, such as `seen[i]` or `msg.dests`."""
 
 
-class Verbatim(NamedTuple):
-    """A value that is given as TLA+ text."""
-
-    text: str
-
-
-class RecordType:
-    """The `kind` of a SymTuple that is formatted as a TLA+ record with these fields."""
-
-    def __init__(self, names: tuple[str, ...]) -> None:
-        self._fields = names
-
-
 class DefinitionWriter(TermWriter):
     """Formats one definition. The argument `names` has the text of every variable in scope."""
 
-    def format_definition(self, head: str, value: Value, choices: Sequence[HeadChoice] = ()) -> str:
-        """Format `head == value`. Long subterms, and the keys of queue heads, get names in a LET."""
-        for number, choice in enumerate(choices, 1):
-            self._define_queue_head(f"First_{number}", choice)
+    def format_definition(self, head: str, value: Value) -> str:
+        """Format `head == value`. Long subterms get names in a LET."""
         body = self._format_value(value, self.free_names)
         if self._lets:
             lets = "\n".join(let.definition for let in self._lets.values())
             body = enclose("LET ", lets, "\n") + enclose("IN  ", body, "")
         return lay_out(f"{head} ==", body, by="    ")
-
-    def _define_queue_head(self, name: str, choice: HeadChoice) -> None:
-        """Add `name == Head(the keys of the queue)` to the LET, and write the choice's variables as name[1] etc."""
-        # Head needs an item even if the queue is empty, so an arbitrary key follows those of the queue.
-        any_key = SymTuple(tuple, tuple(smt.TRUE if x.sort == BOOL else smt.ONE for x in choice.names))
-        fallback = Branch.single(any_key)
-        keys = self._format_value(SymCollection(tuple, (choice.branch, fallback)), self.free_names)
-        self._lets[choice.names[0]] = Let(name, lay_out(f"{name} ==", enclose("Head(", keys, ")")))
-        self.free_names = {**self.free_names, **{x: f"{name}[{i}]" for i, x in enumerate(choice.names, 1)}}
 
     def _format_value(self, value: Value, names: Names) -> str:
         """Format any symbolic Python value. None becomes the string "none"."""
@@ -78,8 +51,6 @@ class DefinitionWriter(TermWriter):
                 return self._format_term(value, names)
             case None | str():
                 return quote(value)
-            case Verbatim():
-                return value.text
             case SymString():
                 cases = zip(value.words, value.tests, strict=False)
                 tests = (f"IF {self._format_term(test, names)} THEN {quote(word)} ELSE" for word, test in cases)

@@ -78,17 +78,6 @@ def _translate_by_iterations(
     return translate_stepwise(model, handler, protocol, lambda path: [extension(path) for extension in extensions])
 
 
-def simplify_without_self_sends(model: Model, load: str, protocol: SymbolicProtocol) -> SymbolicProtocol:
-    """Return a simpler translation than `protocol`, for runs in which no process sends to itself, if there is one.
-
-    Some models need their `while` loop only for their own messages. Without those, the loop is dead code.
-    """
-    if protocol.relays or not _has_obligation(protocol, ONE_ITERATION):
-        return protocol
-    simpler = translate_protocol(model, load, lambda *method: translate_method(*method, _NoSelfSends()))
-    return protocol if any(_has_obligation(simpler, text) for text in (ONE_ITERATION, FROM_OTHER_PROCESS)) else simpler
-
-
 def _has_obligation(protocol: SymbolicProtocol, text: str) -> bool:
     return any(obligation.text == text for handler in protocol.handlers for obligation in handler.obligations)
 
