@@ -8,6 +8,7 @@ import sys
 from dataclasses import replace
 from pathlib import Path
 from random import Random
+from types import SimpleNamespace
 
 import pytest
 
@@ -189,6 +190,15 @@ def test_an_answer_with_a_warning_is_not_solved():
 def test_an_answer_for_small_runs_is_not_green(number, file, button):
     source = (Path(__file__).parents[1] / f"cases/search/{file}.py").read_text()
     assert submit(list(EXERCISES)[number - 1], source, button).verdict in ("Violated", "Not solved")
+
+
+@pytest.mark.parametrize(
+    ("source", "is_named"), [("lazy import", True), ("raise NameError(\"name 'frozendict'\")", True), ("1 / 0", False)]
+)
+def test_an_older_python_is_named_if_it_may_be_the_cause(source, is_named, monkeypatch):
+    monkeypatch.setattr("precede_playground.buttons.sys", SimpleNamespace(version_info=(3, 14, 2)))
+    answer = submit("fifo", source)
+    assert (answer.verdict, "runs Python 3.14" in answer.sentence) == ("Error", is_named)
 
 
 def test_options_of_ones_own_do_not_solve_an_exercise():

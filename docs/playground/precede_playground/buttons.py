@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal
@@ -22,6 +23,7 @@ CHOOSES_SEARCH = re.compile(
     r"(^|\s)(--(sends|scenario|sizes|silence)([\s=]|$)|--search[\s=]+(random|directed)|--engine[\s=]+z3)"
 )
 """An option that says how far or how to search."""
+MAY_NEED_NEWER_PYTHON = re.compile(r"SyntaxError|NameError: name '(frozendict|sentinel)'")
 VIOLATION_CODES = (VIOLATED, STUCK, UNFAIR_CYCLE)
 
 
@@ -132,12 +134,22 @@ def _describe_output(output: Output) -> Answer:
     if output.code == INCOMPLETE:
         return Answer("open", "No verdict", [output])
     if output.code != HOLDS:
-        return Answer("bad", "Error", [output])
+        return Answer("bad", "Error", [output], _name_python(output.text))
     if output.result.get("verdict") != Verdict.HOLDS:
         return Answer("", "Done", [output])
     if output.result.get("warnings"):
         return Answer("open", "Holds, with a warning", [output])
     return Answer("good", "Holds within the bound", [output])
+
+
+def _name_python(error: str) -> str:
+    """Return the sentence for an error that the newer Python of a terminal may not have."""
+    if sys.version_info >= (3, 15) or not MAY_NEED_NEWER_PYTHON.search(" ".join(error.split())):
+        return ""
+    return (
+        f"The playground runs Python 3.{sys.version_info[1]}. It lacks what is new in 3.15, such as `lazy import`, "
+        "`frozendict` and unpacking in comprehensions."
+    )
 
 
 def describe_unproved(theorem: dict[str, Any]) -> str:
