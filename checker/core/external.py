@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
+from precede.checker.support.environment import hide_environment
 from precede.checker.support.errors import ModelError, PrecedeError
 from precede.models import Message, Model, Step
 from .bounds import Bounds
@@ -209,7 +210,7 @@ class ExternalProgram(Model):
 
 def excerpt(line: bytes | str, max_length: int = 120) -> str:
     """Shorten a program's line to `max_length` characters for an error message, without control characters."""
-    text = line.decode(errors="replace") if isinstance(line, bytes) else line
+    text = hide_environment(line.decode(errors="replace") if isinstance(line, bytes) else line)
     text = text if len(text) <= max_length else text[: max_length - 3] + "..."
     return "".join(c if c.isprintable() else " " for c in escape_invisible(text))
 

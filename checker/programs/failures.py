@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 
 from precede.checker.core.external import ProgramError, excerpt
+from precede.checker.support.environment import hide_environment
 from precede.checker.support.shell import format_redirection
 from .child import ChildProcess, ProgramExited
 from .nodes import Request
@@ -35,6 +36,7 @@ class NondeterministicReply(ProtocolViolation):
 
 def format_reply_pair(first: bytes, then: bytes) -> str:
     """Format two replies for an error message; long ones start shortly before their first difference."""
+    first, then = (hide_environment(reply.decode(errors="replace")).encode() for reply in (first, then))
     difference = next((i for i, (a, b) in enumerate(zip(first, then, strict=False)) if a != b), 0)
     if difference > 60:
         first, then = b"..." + first[difference - 30 :], b"..." + then[difference - 30 :]

@@ -17,6 +17,7 @@ from pathlib import Path
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.external import MAX_TIMERS, ExternalProgram, Found, Recording
+from precede.checker.support.environment import Command, hide_environment, split_command
 from precede.checker.support.errors import UsageError
 from precede.checker.support.files import normalize_line_ends
 from precede.checker.support.shell import format_command
@@ -31,6 +32,19 @@ DEFAULT_REPLY_TIMEOUT = 5.0
 DEFAULT_TIMERS = 1
 MAX_SCRIPT_BYTES = 2**24
 """A file up to this size and without a zero byte is taken for a text, whose line ends do not change the digest."""
+
+
+def parse_command(text: str) -> Command:
+    """Return the command of --program, which shows no value from the environment. Raises UsageError."""
+    try:
+        command = text if isinstance(text, Command) else Command.parse(text)
+    except ValueError as error:
+        raise UsageError(f"--program {hide_environment(text)}: {str(error).lower()}") from None
+    except KeyError as error:
+        raise UsageError(f"--program: the command needs the environment variable {error.args[0]}; set it") from None
+    if not command.words:
+        raise UsageError('--program: give the command that starts the program, such as "python3 node.py"')
+    return command
 
 
 @dataclass(frozen=True, eq=False)
@@ -54,6 +68,10 @@ class Program(ExternalProgram):
     atomic: bool = False
     black_box: bool = False
 
+    def __post_init__(self) -> None:
+        with suppress(UsageError):  # `words` raises it, if the program is ever started
+            object.__setattr__(self, "command", parse_command(self.command))
+
     @property
     def title(self) -> str:  # type: ignore[override]
         """The command."""
@@ -61,27 +79,27 @@ class Program(ExternalProgram):
 
     @property
     def words(self) -> list[str]:
-        """The command, split as a shell would split it. Raises UsageError."""
-        try:
-            words = shlex.split(self.command.replace("\\", "/") if os.sep == "\\" else self.command)
-        except ValueError as error:
-            raise UsageError(f"--program {self.command}: {str(error).lower()}") from None
-        if not words:
-            raise UsageError('--program: give the command that starts the program, such as "python3 node.py"')
-        return words
+        """The command, split as a shell would split it, with the values of its variables. Raises UsageError."""
+        return parse_command(self.command).words
+
+    @property
+    def _pasted_command(self) -> str:
+        """The command for a shell, which puts in the values of its variables."""
+        return self.command if self.words != split_command(self.command) else format_command(*self.words)
 
     @cached_property
     def answers(self) -> ReplyCache:
         """The cache of the program's replies."""
         start = partial(ChildProcess, self.words, self.answer_limit)
-        cache = ReplyCache(format_command(*self.words), start, self.merge_states)
+        cache = ReplyCache(self._pasted_command, start, self.merge_states)
         cache.is_atomic = self.atomic
         return cache
 
     @cached_property
     def digest(self) -> str:
         """Sixteen hexadecimal digits that change with the command and with the files that it names."""
-        hasher = hashlib.sha256(os.fsencode(self.command))
+        is_whole = self.words == split_command(self.command)
+        hasher = hashlib.sha256(os.fsencode(self.command if is_whole else format_command(*self.words)))
         for path in map(Path, self.words):
             with suppress(OSError, ValueError):
                 if path.is_file() and path.stat().st_size <= MAX_SCRIPT_BYTES:
@@ -212,7 +230,9 @@ class Program(ExternalProgram):
     def record(self, states: Iterable[Iterable[object]]) -> Recording:
         """Build the recording of a run. `states` has the initial states, and then the new states of each step."""
         exchanges = tuple(collect_exchanges(states))
-        return Recording(self.command, self.merge_states, self.timers, exchanges, self.atomic, self.answers.batches)
+        return Recording(
+            str(self.command), self.merge_states, self.timers, exchanges, self.atomic, self.answers.batches
+        )
 
     def prepare_replay(self, recording: Recording, expects_failure: bool) -> Program:
         """Return this program with the options of a recording. With `expects_failure`, failing is a step of a run."""
@@ -286,7 +306,7 @@ class LiveProgram(Program):
     @cached_property
     def answers(self) -> ReplyCache:
         """The program's replies, from one running instance for each process."""
-        return LiveReplies(format_command(*self.words), partial(ChildProcess, self.words, self.answer_limit))
+        return LiveReplies(self._pasted_command, partial(ChildProcess, self.words, self.answer_limit))
 
 
 def build_program(

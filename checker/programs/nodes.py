@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from precede.checker.core.external import Exchange, ProgramState
 from precede.checker.core.identity import identified_by_equality
+from precede.checker.support.environment import hide_in_json
 from precede.models import Message, Packet, Signal
 from .protocol import (
     INPUT_MILLISECONDS,
@@ -160,7 +161,9 @@ def collect_exchanges(states: Iterable[Iterable[object]]) -> Iterator[Exchange]:
             if isinstance(node, Node):
                 new = list(takewhile(lambda each: each is not latest.get(each.me), node.ancestors())) or [node]
                 for each in reversed(new):
-                    yield Exchange(number, each.me, each.line.decode(), each.reply.line.decode())
+                    yield Exchange(
+                        number, each.me, hide_in_json(each.line.decode()), hide_in_json(each.reply.line.decode())
+                    )
                 latest[node.me] = node
 
 

@@ -33,6 +33,9 @@ class RecordedProgram(Program):
     exchanges: tuple[Exchange, ...] = ()
     batches: str = BATCH_RULES[0]  # the rule that tells which messages a packet carries
 
+    def __post_init__(self) -> None:
+        """Leave the command alone: a trace may not ask for the values of variables."""
+
     @classmethod
     def of(cls, recording: Recording) -> RecordedProgram:
         """Build the stub from a recording."""

@@ -20,6 +20,7 @@ from precede.checker.core.trace.data import Trace, TracePacket, TraceState, Trac
 from precede.checker.core.trace.values import Value, encode_program_json, printable
 from precede.checker.programs import Exchange, ProgramError, Recording
 from precede.checker.programs.protocol import INPUT_MILLISECONDS, START_TIME, receive_line
+from precede.checker.support.environment import hide_in_json
 from precede.checker.support.errors import UsageError
 from precede.checker.support.version import TOOL
 from precede.models import Message
@@ -216,7 +217,8 @@ def require_valid_packets(history: History, processes: int, is_sync: bool) -> No
 
 
 def _exchange(step: int, history: History) -> Exchange:
-    return Exchange(step, history.me, history.line.decode(), history.reply.line.decode(errors="replace"))
+    lines = (hide_in_json(line.decode(errors="replace")) for line in (history.line, history.reply.line))
+    return Exchange(step, history.me, *lines)
 
 
 def encode_view(history: History) -> Value:

@@ -13,8 +13,8 @@ import textwrap
 from precede.checker.core.external import NO_FAILURE
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import printable
-from precede.checker.programs import Program
 from precede.checker.programs.protocol import read_time
+from precede.checker.support.environment import split_command
 from precede.checker.support.errors import UsageError
 from .execution import list_moves
 from .scripts import assemble_script
@@ -109,7 +109,11 @@ def _define_command(trace: Trace) -> list[str]:
     A class needs a runner: a script that loads it, and answers the lines of JSON for it.
     """
     if trace.model != CLASS_MODEL:
-        return [f"COMMAND = sys.argv[1:] or {Program(trace.title).words!r}"]
+        try:
+            words = repr(split_command(trace.title))
+        except ValueError as error:
+            raise UsageError(f"the trace has a wrong command: {str(error).lower()}") from None
+        return [f"COMMAND = sys.argv[1:] or {f'[*map(os.path.expandvars, {words})]' if '$' in words else words}"]
     path, name = split_class_name(trace.title)
     if "." not in path:
         raise UsageError(f"the class {printable(path)[:100]} was in no file: save it, and give --model FILE:CLASS")

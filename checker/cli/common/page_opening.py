@@ -145,11 +145,20 @@ def _as_argument(file: str) -> str:
 
 def _wrap_command(words: Sequence[str]) -> list[str]:
     lines = ["  precede"]
-    for word in map(format_command, words):
+    for word in map(format_command, _hide_variables(words)):
         if len(lines[-1]) + len(word) >= COMMAND_WIDTH and can_continue_lines():
             lines[-1:] = [f"{lines[-1]} \\", "   "]
         lines[-1] += f" {word}"
     return lines
+
+
+def _hide_variables(words: Sequence[str]) -> list[str]:
+    """Return the words with the command of --program as a trace has it."""
+    if not (program := click.get_current_context().params.get("program")):
+        return list(words)
+    from precede.checker.programs.model import parse_command
+
+    return [word.replace(program, parse_command(program)) for word in words]
 
 
 def _own_model() -> str | None:

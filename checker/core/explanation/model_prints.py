@@ -6,6 +6,7 @@ from contextlib import suppress
 
 from rich.text import Text
 
+from precede.checker.support.environment import hide_environment
 from precede.checker.support.errors import PrecedeError
 from ..bounds import Bounds
 from ..loading.prints import collect_prints
@@ -35,6 +36,7 @@ def format_prints(
                     run.take(event)
     except ReportTimeIsUp:
         ending = [Text("What the model prints in later steps is not shown, because of the time limit.")]
-    lines = [Text(f"  step {number}: {printable(line)}") for number, texts in printed.items() for line in texts]
+    numbered = ((number, hide_environment(line)) for number, texts in printed.items() for line in texts)
+    lines = [Text(f"  step {number}: {printable(line)}") for number, line in numbered]
     heading = "The model prints:" if len(lines) <= MAX_LINES else f"The last {MAX_LINES} lines that the model prints:"
     return [Text(), Text(heading), *lines[-MAX_LINES:], *ending] if lines else ending

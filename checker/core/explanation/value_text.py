@@ -11,6 +11,7 @@ from operator import is_
 from types import AsyncGeneratorType, CoroutineType, FunctionType, GeneratorType, MethodType, ModuleType
 from typing import Any, Generic, NamedTuple
 
+from precede.checker.support.environment import hide_environment
 from precede.checker.support.job_caches import around_all_jobs, per_job
 from precede.checker.support.text import find_common_prefix
 from precede.models import Model
@@ -72,7 +73,7 @@ def shorten_pair(old: str, new: str, max_length: int) -> tuple[str, str]:
 def format_object(value: Any) -> str:
     """Format a value of a model on one line."""
     if type(value) in (bool, int) and abs(value) <= MAX_EXACT_INT:  # the most frequent values need no encoding
-        return str(value)
+        return hide_environment(str(value))
     contents = None if type(value) in COLLECTIONS and len(value) > MAX_ITEMS else _list_contents(value)
     if contents is None:
         return _format_anew(value)
@@ -135,7 +136,7 @@ def _format_anew(value: Any) -> str:
     try:
         if hasattr(type(value), "__array_interface__"):  # of NumPy, whose own text takes several lines
             value = value.tolist()
-        is_literal = value is None or type(value) is str
-        return repr(value) if is_literal else format_named(encode(value, depth=1, classes=NAMED_CLASSES))
+        encoded = encode(value, depth=1, classes=NAMED_CLASSES)
+        return repr(encoded) if value is None or type(value) is str else format_named(encoded)
     except Exception:  # a local variable may hold anything, such as a value that contains itself
         return f"a {type(value).__name__}"

@@ -14,6 +14,7 @@ from itertools import count
 from types import CodeType, FrameType, ModuleType
 from typing import Any
 
+from precede.checker.support.environment import hide_environment
 from precede.checker.support.errors import Stop
 from .labels import ModuleLabels
 from .prints import redirect_stdout_to_stderr
@@ -87,5 +88,5 @@ def error_line(error: BaseException, filename: str) -> int | None:
 
 def format_exception(error: BaseException) -> str:
     """Format the type and the message of an exception in one line."""
-    text = " ".join(str(error.msg if isinstance(error, SyntaxError) else error).split())
+    text = " ".join(hide_environment(str(error.msg if isinstance(error, SyntaxError) else error)).split())
     return f"{type(error).__name__}: {text}" if text else type(error).__name__

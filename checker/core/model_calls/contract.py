@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from precede.checker.support.environment import hide_environment
 from precede.checker.support.errors import ModelError, ModelTooLarge
 from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, Step
 from ..bounds import Bounds
@@ -110,7 +111,7 @@ class ContractChecker:
         if self.model.semantic:
             if not isinstance(number, int) or not 0 <= number < 2**30:
                 raise self._error(
-                    f"{method} gives a step whose depends_on is {number!r}: give the number of an earlier event, or 0"
+                    f"{method} gives a step whose depends_on is {_show(number)}: give the number of an earlier event, or 0"
                 )
         elif number is not None:
             raise self._error(f"{method} gives a step with depends_on, but the model does not say semantic = True")
@@ -123,7 +124,9 @@ class ContractChecker:
             if not isinstance(packet, (Packet, Signal)):
                 raise self._error(f"{method} transmits {_describe(packet)}: give Packets and Signals")
             if packet.sender != me or packet.to not in range(1, self.bounds.processes + 1):
-                raise self._error(f"{method} transmits from {packet.sender!r} to {packet.to!r}: the sender is {me}")
+                raise self._error(
+                    f"{method} transmits from {_show(packet.sender)} to {_show(packet.to)}: the sender is {me}"
+                )
             if isinstance(packet, Packet) and not isinstance(packet.message, Message):
                 self._check_has_message(method, packet)
                 raise self._error(
@@ -164,7 +167,9 @@ class ContractChecker:
             if packet.to not in message.dests:
                 processes = self.bounds.processes
                 if packet.to not in range(1, processes + 1):
-                    raise self._error(f"send transmits to process {packet.to!r}: the processes are 1 to {processes}")
+                    raise self._error(
+                        f"send transmits to process {_show(packet.to)}: the processes are 1 to {processes}"
+                    )
                 dests = ", ".join(map(str, sorted(message.dests)))
                 raise self._error(
                     f"send transmits to {packet.to}, which is not a destination of the message "
@@ -172,10 +177,12 @@ class ContractChecker:
                 )
             if packet.sender != message.sender:
                 raise self._error(
-                    f"send transmits a packet with sender {packet.sender!r}: the sender must be {message.sender}"
+                    f"send transmits a packet with sender {_show(packet.sender)}: the sender must be {message.sender}"
                 )
             if packet.message != message:
-                raise self._error(f"send transmits another message, {packet.message!r}: pass on the one it is given")
+                raise self._error(
+                    f"send transmits another message, {_show(packet.message)}: pass on the one it is given"
+                )
         receivers = [packet.to for packet in packets]
         for d in sorted(message.dests):
             copies = receivers.count(d)
@@ -206,7 +213,7 @@ class ContractChecker:
                 continue
             if step.delivered != (packet.message,):
                 raise self._error(
-                    f"receive delivers {step.delivered!r}: deliver (packet.message,), or return None while the "
+                    f"receive delivers {_show(step.delivered)}: deliver (packet.message,), or return None while the "
                     "packet has to wait; a model that buffers or piggybacks messages must set direct = False"
                 )
             if step.packets != ():
@@ -264,7 +271,7 @@ class ContractChecker:
                 f"facts are {_describe(result)}: give a frozenset of ((sender, number), destination)"
             ) from None
         if wrong:
-            raise self._error(f"facts hold {wrong[0]!r}: give ((sender, number), destination), processes 1 to n")
+            raise self._error(f"facts hold {_show(wrong[0])}: give ((sender, number), destination), processes 1 to n")
         self._valid_facts |= facts
         return facts
 
@@ -276,5 +283,9 @@ def _is_fact(fact: Any, processes: range) -> bool:
 
 
 def _describe(value: Any) -> str:
-    text = repr(value)
+    text = _show(value)
     return f"{type_with_article(value)} ({text if len(text) <= 60 else text[:57] + '...'})"
+
+
+def _show(value: Any) -> str:
+    return hide_environment(repr(value))

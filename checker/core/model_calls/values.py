@@ -16,6 +16,7 @@ from operator import is_
 from types import CellType, FunctionType, MethodType, NoneType, SimpleNamespace
 from typing import Any
 
+from precede.checker.support.environment import hide_environment
 from precede.models import Message
 from ..code.classes import slots_of
 from ..code.reach import is_standard_module
@@ -202,7 +203,7 @@ def _named_parts(value: Any) -> Iterator[tuple[str, Any]]:
     elif isinstance(value, MethodType):
         yield ".__self__", value.__self__
     elif isinstance(value, dict):
-        yield from ((f"[{key!r:.40}]", part) for key, part in dict.items(value))
+        yield from ((f"[{hide_environment(repr(key)):.40}]", part) for key, part in dict.items(value))
         yield ".default_factory", getattr(value, "default_factory", None)
     elif isinstance(value, tuple) and hasattr(value, "_fields"):
         yield from ((f".{name}", part) for name, part in zip(value._fields, value, strict=True))
@@ -250,7 +251,7 @@ def stable_repr(value: object) -> str:
     except BaseException as error:
         raise_if_stop(error)
         return type(value).__qualname__
-    return type(value).__qualname__ if " at 0x" in text else text[:1000]
+    return type(value).__qualname__ if " at 0x" in text else hide_environment(text)[:1000]
 
 
 def type_with_article(value: Any) -> str:

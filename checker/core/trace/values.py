@@ -1,5 +1,7 @@
 """Encodes a model's states and control information as JSON values, and formats the encoded values.
 
+A value from the environment becomes `$NAME`. Apart from that:
+
 Integers, strings, Booleans and None stay as they are. A named tuple, dataclass or plain object becomes an object with
 its field names, and so does an outermost dict of names. A tuple, list or deque becomes a list, a set {"set": [...]}
 (sorted), a mapping {"map": [[key, value], ...]} (a dict in its own order), and an enum member its name. An integer
@@ -19,6 +21,7 @@ from enum import Enum
 from math import copysign, isfinite
 from typing import Any
 
+from precede.checker.support.environment import hide_environment
 from precede.checker.support.errors import ModelError
 from precede.models import Message
 from ..external import Body, ProgramState, escape_invisible
@@ -28,6 +31,8 @@ Value = Any
 """An encoded value: None, bool, int, float, str, list of values, or dict from str to values."""
 
 MAX_EXACT_INT = 2**53
+SECRET_NUMBERS = range(10**7, 10**1000)
+"""Integers that are hidden if they are in the environment. A smaller one may well be a parameter or a counter."""
 CLASS = "class"
 """The key of a class name. It is a keyword of Python, so no field has this name."""
 EVERY_STRUCT = "*"
@@ -57,9 +62,9 @@ def _encode_content(value: object, depth: int, classes: Set[str]) -> Value:
     if value is None or isinstance(value, bool | float):
         return value if value is None or isfinite(value) else {"text": str(value)}
     if isinstance(value, int):
-        return int(value) if abs(value) <= MAX_EXACT_INT else {"int": hex(value)}
+        return _encode_integer(int(value))
     if isinstance(value, str):
-        return str(value)
+        return hide_environment(str(value))
     if isinstance(value, ProgramState | Body):
         return encode_program_json(value.shown())
     if isinstance(value, Set):
@@ -77,10 +82,17 @@ def _encode_content(value: object, depth: int, classes: Set[str]) -> Value:
     return {"text": stable_repr(value)}
 
 
+def _encode_integer(value: int) -> Value:
+    if value in SECRET_NUMBERS and (text := hide_environment(str(value))).startswith("$"):
+        return {"text": text}
+    return value if abs(value) <= MAX_EXACT_INT else {"int": hex(value)}
+
+
 def is_struct_dict(value: dict[Any, Any]) -> bool:
     """Return whether a dict is encoded as a struct if it is outermost: no reader may take it for a tagged value."""
     is_tag = len(value) == 1 and next(iter(value)) in ("set", "map", "int", "text")
     are_names = all(type(key) is str and key.isidentifier() and key != CLASS for key in value)
+    are_names = are_names and all(hide_environment(key) == key for key in value)
     return bool(value) and are_names and not is_tag
 
 
@@ -130,12 +142,12 @@ def _format_sequence(value: Value, format: Callable[[Value], str]) -> str | None
 def encode_program_json(value: Any, depth: int = 0) -> Value:
     """Encode a program's JSON. The outermost object is a struct; inner ones are mappings, which show their keys."""
     if depth == MAX_DEPTH // 2:
-        return json.dumps(value)
+        return hide_environment(json.dumps(value))
     if isinstance(value, list):
         return [encode_program_json(part, depth + 1) for part in value]
     if not isinstance(value, dict):
         return encode(value)
-    struct = {name: encode_program_json(part, depth + 1) for name, part in value.items()}
+    struct = {hide_environment(name): encode_program_json(part, depth + 1) for name, part in value.items()}
     if depth == 0 and struct and _format_tagged(struct) is None:
         return struct
     return {"map": [[name, struct[name]] for name in sorted(struct)]}
