@@ -20,9 +20,10 @@ from operator import is_, lt
 from pickle import PicklingError
 from types import BuiltinFunctionType, CellType, CodeType, FunctionType, ModuleType
 from typing import Any
+from weakref import ProxyTypes
 
 from precede.checker.support.job_caches import around_all_jobs
-from precede.models.introspection import split_count
+from precede.models.introspection import FROZEN_DICT, split_count
 from .code.bytecode import is_assigned_once
 from .code.classes import slots_of
 from .code.provenance import is_written_in_c
@@ -118,18 +119,25 @@ def derive_shape(value_type: type, holds_mutable: Callable[[Any], bool]) -> Shap
     # A list, dict, set or the like: it is filled by `__init__`, whereas an immutable base is filled by `__new__`.
     is_container = base.__hash__ is None
     is_mutable = is_container or (base is object and not _is_frozen(value_type))
+    fill = _fill_ordered_dict if base is OrderedDict and value_type is not base else base.__init__
 
     def create(parts: Sequence[Any]) -> Any:
         if not is_container:
             return base.__new__(value_type, *base_arguments(parts))
         value = base.__new__(value_type)
-        base.__init__(value, *base_arguments(parts))
+        fill(value, *base_arguments(parts))
         return value
 
     base_shape = Shape(value_type, split_base, create, is_mutable)
     has_attributes = slots_of(value_type) or value_type.__dictoffset__
     shape = _add_attributes(base_shape, holds_mutable) if has_attributes else base_shape
     return _prefer_arguments(shape, holds_mutable) if _is_library_container(value_type) else shape
+
+
+def _fill_ordered_dict(value: OrderedDict[Any, Any], pairs: Iterable[tuple[Any, Any]]) -> None:
+    """Unlike the other containers, this one's constructor would run the `__setitem__` of a subclass."""
+    for key, item in pairs:
+        OrderedDict.__setitem__(value, key, item)
 
 
 def _is_library_container(kind: type) -> bool:
@@ -191,6 +199,10 @@ def _keeps_order(container: Any, arguments: tuple[Any, ...], holds_mutable: Call
     return len(rebuilt) == len(items) and all(map(is_, rebuilt, items))
 
 
+_OWN_ATTRIBUTES = "\0"
+"""Stands for the names of the attributes of a dict that is its own `__dict__`."""
+
+
 def _add_attributes(base_shape: Shape, holds_mutable: Callable[[Any], bool]) -> Shape:
     """Return the shape whose parts are the attributes' names as one string, their values, and those of `base_shape`."""
     value_type, is_mutable = base_shape.kind, base_shape.is_mutable
@@ -201,6 +213,8 @@ def _add_attributes(base_shape: Shape, holds_mutable: Callable[[Any], bool]) -> 
 
     def split(value: Any) -> Sequence[Any]:
         attributes = value.__dict__ if has_dict else {}
+        if attributes is value:
+            return (_OWN_ATTRIBUTES, *split_base(value))
         if slots:
             attributes = attributes | _slot_values(value, slots)
         if cached_names and not is_mutable:  # whether a `cached_property` is filled must not tell equal values apart
@@ -210,6 +224,10 @@ def _add_attributes(base_shape: Shape, holds_mutable: Callable[[Any], bool]) -> 
         return ("\0".join(attributes), *attributes.values(), *split_base(value))
 
     def build(parts: Sequence[Any]) -> Any:
+        if parts[0] == _OWN_ATTRIBUTES:
+            value = create(parts[1:])
+            object.__setattr__(value, "__dict__", value)
+            return value
         names = parts[0].split("\0") if parts[0] else []
         value = create(parts[1 + len(names) :])
         for name, part in zip(names, parts[1:], strict=False):
@@ -281,6 +299,8 @@ def _is_extension_type(cls: type) -> bool:
 
 def _reduce(value: Any) -> Sequence[Any]:
     """Split an object of an extension type, such as a Decimal or a date, as `copy` does."""
+    if type(value) in ProxyTypes:  # it would pass the question on to its target
+        return (_Opaque(value),)
     if type(value) is count:
         with suppress(ValueError):
             return _Opaque(count), split_count(value), None
@@ -294,16 +314,26 @@ def _reduce(value: Any) -> Sequence[Any]:
         return (_Opaque(value),)
     create, arguments = reduced[:2]
     state = reduced[2] if len(reduced) > 2 else None
+    if not isinstance(state, dict) and (attributes := getattr(value, "__dict__", None)) and _is_users(type(value)):
+        # The `__reduce__` of its base omits the attributes of a subclass.
+        return _Opaque(create), arguments, state, (*attributes.items(),)
     return _Opaque(create), arguments, state
+
+
+def _is_users(kind: type) -> bool:
+    file = getattr(sys.modules.get(kind.__module__), "__file__", None) or ""
+    return not (is_standard_module(kind.__module__) or is_installed_file(file))
 
 
 def _rebuild(parts: Sequence[Any]) -> Any:
     if len(parts) == 1:  # `_reduce` has only wrapped the object
         return parts[0].target
-    create, arguments, state = parts
+    create, arguments, state, *attributes = parts
     value = create.target(*arguments)
     if state is not None:
         (value.__setstate__ if hasattr(value, "__setstate__") else vars(value).update)(state)
+    if attributes:
+        vars(value).update(*attributes)
     return value
 
 
@@ -337,3 +367,8 @@ _BUILTIN_CONVERTERS: dict[type, tuple[Callable[[Any], Sequence[Any]], Callable[[
     ),
 }
 """For each built-in base class: functions from a value to its parts, and from the parts to constructor arguments."""
+if FROZEN_DICT:
+    _BUILTIN_CONVERTERS[FROZEN_DICT] = (
+        lambda value: (*_flatten(FROZEN_DICT.items(value)),),
+        _BUILTIN_CONVERTERS[dict][1],
+    )

@@ -64,7 +64,7 @@ def _list_numbers(value: Any) -> list[Any]:
     """Return the numbers of a vector or a matrix. Raises TypeError for anything else."""
     if not isinstance(value, (*DICTS, *SEQUENCES)):
         raise TypeError
-    items = value.values() if isinstance(value, DICTS) else value
+    items: Any = value.values() if isinstance(value, DICTS) else value
     numbers: list[Any] = []
     for item in items:
         numbers += [item] if isinstance(item, Real) else _list_numbers(item)

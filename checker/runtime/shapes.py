@@ -193,10 +193,19 @@ def shape_of_class(cls: type) -> Shape | None:
     if base is object:
         return _mutable(attributes.split, lambda parts: attributes.fill(object.__new__(cls), parts))
     split, fill = _CONTAINERS[base]  # the parts are one tuple of the attributes, and then the contents
-    return _mutable(
-        lambda value: (attributes.split(value), *split(value)),
-        lambda parts: attributes.fill(fill(base.__new__(cls), parts[1:]), parts[0]),
-    )
+
+    def split_container(value: Any) -> tuple[Any, ...]:
+        is_own_dict = has_dict and value.__dict__ is value  # its items are its attributes
+        return None if is_own_dict else attributes.split(value), *split(value)
+
+    def build_container(parts: Sequence[Any]) -> Any:
+        value = fill(base.__new__(cls), parts[1:])
+        if parts[0] is not None:
+            return attributes.fill(value, parts[0])
+        object.__setattr__(value, "__dict__", value)
+        return value
+
+    return _mutable(split_container, build_container)
 
 
 def _build_named_tuple(cls: Any, parts: tuple[Any, ...]) -> Any:

@@ -111,7 +111,8 @@ class ContractChecker:
         if self.model.semantic:
             if not isinstance(number, int) or not 0 <= number < 2**30:
                 raise self._error(
-                    f"{method} gives a step whose depends_on is {_show(number)}: give the number of an earlier event, or 0"
+                    f"{method} gives a step whose depends_on is {_show(number)}: give the number of an earlier event, "
+                    "or 0"
                 )
         elif number is not None:
             raise self._error(f"{method} gives a step with depends_on, but the model does not say semantic = True")

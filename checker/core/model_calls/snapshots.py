@@ -5,11 +5,13 @@ copied at the moment when the model returns or yields it. The state and each pac
 nothing. Immutable values are copied only for a model that compares identities (`object_identity`).
 
 Nor is a variable of the model that a state refers to, such as a global table or a sentinel. It is *pinned*
-(`identity.pinned`): all states share it, and it is checked never to change.
+(`identity.pinned`): all states share it, and it is checked never to change. An object that the model makes
+later and returns again and again, such as a lazy singleton, is refused if a copy could be told from it.
 """
 
 from __future__ import annotations
 
+import sys
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, KeysView, ValuesView
 from functools import cached_property
@@ -20,6 +22,7 @@ from weakref import WeakSet, finalize
 from precede.checker.support.errors import ImpureModel, ModelError, ModelTooLarge
 from precede.checker.support.job_caches import Jobs, around_all_jobs
 from precede.models import Joint, Model, Step
+from ..code.reach import is_user_module
 from ..external import ExternalProgram
 from ..identity import freeze, pinned, shape_of
 from ..shapes import is_opaque
@@ -27,7 +30,7 @@ from .full_checks import checks_every_call
 from .hidden_state import find_variables
 from .object_identity import ObjectIdentity
 from .portability import IdentityTest, find_identity_tests
-from .values import TOO_DEEP, CannotCopy, copy_value, find_defect, is_plain
+from .values import TOO_DEEP, CannotCopy, Copies, copy_value, find_defect, find_path, is_plain, type_with_article
 
 MAX_ALTERNATIVES = 200
 """The most steps that one call may return. One more is read, so that an endless generator is noticed."""
@@ -40,6 +43,8 @@ STATE_METHODS = ("start", "recover")
 INSPECTED_CALLS, INSPECTION_INTERVAL = 4000, 64
 """Searching a result for mutable objects takes time. As long as none is found, `PureModel.call` searches the first
 `INSPECTED_CALLS` results, and then one in `INSPECTION_INTERVAL`."""
+
+_COMPARE_ADDRESSES = vars(object)["__eq__"]
 
 MAX_REMEMBERED_MODELS = 16
 _variables: dict[int, dict[int, tuple[str, Any]]] = {}
@@ -77,6 +82,10 @@ class PureModel:
             _variables[id(model)] = find_variables(model)
         self.variables = _variables.get(id(model), {})
         """(name, object) for each variable of the model, by address."""
+        self._module_count = len(sys.modules)
+        self._returned: dict[int, Any] = {}
+        self._returned_before: dict[int, Any] = {}
+        """By address, the objects in the results of this call and the one before whose identity may matter."""
 
     @cached_property
     def identity_tests(self) -> list[IdentityTest]:
@@ -119,6 +128,7 @@ class PureModel:
             except CannotCopy:
                 defect = next(filter(None, map(find_defect, arguments, ("state", "packet"))), "a part cannot be copied")
                 raise ModelError(f"{type(self.model).__name__} has returned a value in which {defect}") from None
+        self._returned_before, self._returned = self._returned, {}
         result = getattr(self.model, method)(*arguments)
         result = self.snapshot_result(method, result, self.snapshot_step if inspects else _normalise_step)
         if self._pinned:
@@ -153,15 +163,46 @@ class PureModel:
 
     def snapshot(self, method: str, value: Any, name: str) -> Any:
         """Return a snapshot of a result of `method`, which is called `name`: "state" or "packet"."""
+        if len(sys.modules) != self._module_count:
+            self._add_imported_variables()
+        copies: Copies = {}
         try:
-            copy = copy_value(value, self._is_variable)
+            copy = copy_value(value, self._is_variable, copies)
         except CannotCopy as error:
             defect = str(error) or find_defect(value, name) or f"{name} cannot be copied"
             kind = ModelTooLarge if defect.endswith(TOO_DEEP) else ModelError
             raise kind(f"{type(self.model).__name__}.{method} returns a {name} in which {defect}") from None
         if copy is not value:
             self.is_mutable = True
+            if (shared := self._find_shared(copies)) is not None:
+                raise ImpureModel(
+                    f"{type(self.model).__name__}.{method} returns a {name} in which "
+                    f"{find_path(value, shared, name) or 'a part'} is {type_with_article(shared)} that an earlier call "
+                    "has returned too, and a copy would lose that identity: make it a global when the file is loaded, "
+                    "or compare it by value"
+                )
         return copy
+
+    def _add_imported_variables(self) -> None:
+        """Take note of the globals of the user's modules that the model has imported inside a function."""
+        new = [*sys.modules.items()][self._module_count :]
+        for name, module in new:
+            if is_user_module(name, self.model):
+                for key, value in getattr(module, "__dict__", {}).items():
+                    reached = {} if key.startswith("__") else find_variables(self.model, (value,))
+                    for address, (_, each) in reached.items():
+                        self.variables.setdefault(address, (f"the global {key}", each))
+        self._module_count = len(sys.modules)
+
+    def _find_shared(self, copies: Copies) -> Any:
+        """Return a copied object that the model keeps between its calls, and could tell from the copy; else None."""
+        tests_identity = self.identity is not None
+        for address, (_, original) in copies.items():
+            if (tests_identity or type(original).__eq__ is _COMPARE_ADDRESSES) and id(original) == address:
+                if address in self._returned_before:
+                    return original
+                self._returned[address] = original
+        return None
 
     def _is_variable(self, address: int) -> bool:
         """Return whether a mutable object is a variable of the model. A state shares it, so `is` keeps its meaning."""

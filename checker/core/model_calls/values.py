@@ -6,15 +6,27 @@ fails, `find_defect` walks the value a second time, with names, to say for examp
 
 from __future__ import annotations
 
+import array
 import sys
-from collections import deque
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence, Set
+from collections import OrderedDict, deque
+from collections.abc import (
+    Callable,
+    Collection,
+    Iterator,
+    Mapping,
+    MutableMapping,
+    MutableSequence,
+    MutableSet,
+    Sequence,
+    Set,
+)
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from gc import get_referents
 from operator import is_
 from types import CellType, FunctionType, MethodType, NoneType, SimpleNamespace
 from typing import Any
+from weakref import ReferenceType
 
 from precede.checker.support.environment import hide_environment
 from precede.models import Message
@@ -75,26 +87,40 @@ class CannotCopy(Exception):
     """A value holds a cycle or an object such as a lock, or is nested too deeply. Without a text, ask `find_defect`."""
 
 
-def copy_value(value: Any, is_kept: Callable[[int], bool] = pinned.__contains__) -> Any:
+Copies = dict[int, tuple[Any, Any]]
+"""(copy, original) by the address of the original."""
+MUTABLE_CONTAINERS = (MutableMapping, MutableSequence, MutableSet)
+_HIDDEN = object()
+"""Stands for the copy of a container that another object uses inside, and that is copied as a part of that."""
+_SNAPSHOT_ITERATORS = frozenset(
+    type(order(container))
+    for table in (dict[Any, Any](), OrderedDict[Any, Any]())
+    for container in (table, table.values(), table.items(), deque[Any]())
+    for order in (iter, reversed)
+) | {type(iter(set[Any]())), reversed}
+"""The iterators whose copies do not follow a change of the container as they do themselves."""
+
+
+def copy_value(value: Any, is_kept: Callable[[int], bool] = pinned.__contains__, copies: Copies | None = None) -> Any:
     """Return a copy of `value` that shares no mutable object with it; `value` itself if it is immutable.
 
     A list that two fields share is one list in the copy too. Objects whose address `is_kept` are not copied. No
-    constructor or `__deepcopy__` of the user runs. Raises CannotCopy.
+    constructor or `__deepcopy__` of the user runs. An empty `copies` collects what is copied. Raises CannotCopy.
     """
-    return value if type(value) in SCALAR_TYPES else _copy(value, {}, is_kept, MAX_DEPTH)
+    return value if type(value) in SCALAR_TYPES else _copy(value, {} if copies is None else copies, is_kept, MAX_DEPTH)
 
 
-def _copy(value: Any, copies: dict[int, tuple[Any, Any]], is_kept: Callable[[int], bool], levels: int) -> Any:
-    """Copy a value that is no scalar, and has at most `levels` levels of nesting, which also rules out a cycle.
-
-    `copies` has (copy, original) by the address of the original.
-    """
+def _copy(value: Any, copies: Copies, is_kept: Callable[[int], bool], levels: int) -> Any:
+    """Copy a value that is no scalar, and has at most `levels` levels of nesting, which also rules out a cycle."""
     kind, address = type(value), id(value)
     if address in copies:
-        copy, _ = copies[address]
+        copy, owner = copies[address]
+        if copy is _HIDDEN:
+            raise _refuse_sharing(owner, value)
         return copy
     if levels <= 0:
         raise CannotCopy
+    inner = None
     # Split the value into parts, unless it is done at once. `shape` is None for a plain tuple or set.
     if kind is tuple or kind is frozenset:
         if _all_scalars(map(type, value)) or (kind is frozenset and is_plain(value, levels)):
@@ -120,31 +146,78 @@ def _copy(value: Any, copies: dict[int, tuple[Any, Any]], is_kept: Callable[[int
             shape, parts = None, [*set.__iter__(value)]
         elif is_opaque(parts := shape.split(value)) and not _hashes_by_content(value):
             raise CannotCopy
-        elif hasattr(kind, "__array_interface__"):
-            _require_own_memory(value, copies)
+        elif shape.may_change and kind is not list and kind is not dict:
+            inner = _find_inner_container(value, copies, is_kept)
     # Copy the parts, and build a new value if it is mutable itself or a part was replaced.
     copied_parts = [part if type(part) in SCALAR_TYPES else _copy(part, copies, is_kept, levels - 1) for part in parts]
+    if inner is not None:
+        copies[id(inner)] = _HIDDEN, value
     is_mutable = shape.is_mutable if shape else isinstance(value, set)
     if not is_mutable and all(map(is_, copied_parts, parts)):
+        return value
+    if not is_mutable and shape and shape.may_change and is_kept(address):  # its parts may be made anew at each split
         return value
     copy = shape.build(copied_parts) if shape else kind(copied_parts)
     copies[address] = copy, value
     return copy
 
 
-def _require_own_memory(array: Any, copies: dict[int, tuple[Any, Any]]) -> None:
+def _find_inner_container(value: Any, copies: Copies, is_kept: Callable[[int], bool]) -> Any:
+    """Return the container on which an object works, such as its `__dict__`, or None.
+
+    Raises CannotCopy if that has occurred elsewhere, since the two copies would not be connected.
+    """
+    kind, inner = type(value), None
+    if kind in _SNAPSHOT_ITERATORS:
+        inner = next((part for part in get_referents(value) if isinstance(part, MUTABLE_CONTAINERS)), None)
+    elif hasattr(kind, "__array_interface__"):
+        _require_own_memory(value, copies)
+        while (base := getattr(value if inner is None else inner, "base", None)) is not None:
+            inner = base
+        inner = inner.obj if isinstance(inner, memoryview) else inner
+        inner = inner if isinstance(inner, bytearray | array.array) else None
+    elif kind.__dictoffset__:
+        inner = value.__dict__
+    if inner is None or inner is value:
+        return None
+    copy, owner = copies.get(id(inner), (_HIDDEN, value))
+    is_only_read = kind in _SNAPSHOT_ITERATORS  # so it may share a constant, or its container with another iterator
+    if copy is not _HIDDEN or (not is_only_read and (owner is not value or is_kept(id(inner)))):
+        raise _refuse_sharing(value, inner)
+    return inner
+
+
+def _refuse_sharing(owner: Any, inner: Any) -> CannotCopy:
+    return CannotCopy(
+        f"{type_with_article(owner)} works on {type_with_article(inner)} that something else holds too, and a copy "
+        "would separate them: keep only one of the two"
+    )
+
+
+def _require_own_memory(value: Any, copies: Copies) -> None:
     """Raise CannotCopy if a NumPy array overlaps one that is copied already: their copies would not overlap."""
     if numpy := sys.modules.get("numpy"):
         arrays = (other for _, other in copies.values() if isinstance(other, numpy.ndarray))
-        if isinstance(array, numpy.ndarray) and any(numpy.shares_memory(array, other) for other in arrays):
+        if isinstance(value, numpy.ndarray) and any(numpy.shares_memory(value, other) for other in arrays):
             raise CannotCopy("one NumPy array is a view of another: keep an index, or a .copy()")
 
 
 def _hashes_by_content(value: Any) -> bool:
+    if isinstance(value, ReferenceType) and not isinstance(value(), type):
+        return False  # it has the hash of its target, and would go on referring to the original
     try:
         return hash(value) != object.__hash__(value)
-    except TypeError:
+    except TypeError, ValueError:
         return False
+
+
+def find_path(value: Any, wanted: Any, path: str) -> str | None:
+    """Return the text that selects the object `wanted` in a value that is called `path` and can be copied, or None."""
+    if value is wanted:
+        return path
+    if type(value) in SCALAR_TYPES or id(value) in pinned:
+        return None
+    return next(filter(None, (find_path(part, wanted, path + name) for name, part in _named_parts(value))), None)
 
 
 def find_defect(value: Any, path: str = "state", _outer: tuple[tuple[str, Any], ...] = ()) -> str | None:
