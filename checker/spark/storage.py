@@ -8,7 +8,7 @@ import shutil
 import stat
 import sys
 import uuid
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path, PurePosixPath
 from typing import Any
@@ -16,7 +16,7 @@ from typing import Any
 from precede.checker.support import files
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import temporary_folder
-from precede.checker.support.output_kinds import Kind
+from precede.checker.support.output_kinds import NEW_FILE, Kind
 from precede.checker.support.outputs import Output, require_outputs
 from .hdfs import HdfsPath
 
@@ -106,6 +106,21 @@ def require_own_files(folder: StoragePath, kinds: Mapping[str, Kind]) -> None:
     """Apply `require_outputs` to the files with these names in the folder of --out, if that is local and exists."""
     if isinstance(folder, Path) and folder.is_dir():
         require_outputs(Output("--out", folder / name, kind) for name, kind in kinds.items())
+
+
+def require_own_tables(folder: StoragePath, names: Iterable[str], first_column: str) -> None:
+    """Like `require_own_files`, for Parquet files. Ours begin with this column, and come from Arrow without pandas."""
+    from pyarrow import ArrowException, parquet
+
+    def is_own(file: Path) -> bool:
+        with suppress(OSError, ArrowException), parquet.ParquetFile(arrow_source(file)) as table:
+            schema, writer = table.schema_arrow, table.metadata.created_by
+            return schema.names[:1] == [first_column] and schema.pandas_metadata is None and "arrow" in writer
+        return False
+
+    if isinstance(folder, Path):
+        tables = (name for name in names if (folder / name).is_file())
+        require_own_files(folder, {name: NEW_FILE for name in tables if not is_own(folder / name)})
 
 
 def write_table(table: Any, target: StoragePath, **options: Any) -> None:

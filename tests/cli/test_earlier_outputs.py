@@ -133,3 +133,12 @@ def test_other_earlier_outputs_are_reported(line, names, capsys):
     assert run(["trace", "html", "t.json", "-o", "p.html", "--max-states", "0"]) == 0
     run(line.split())
     assert capsys.readouterr().err.endswith(f"{KEPT}{names}\n")
+
+
+@pytest.mark.slow
+def test_an_audit_replaces_no_table_of_the_user():
+    line = ["audit", str(SAMPLES.parent / "inputs" / "log.ndjson"), "--out", "au"]
+    assert run(line) == run(line) != 2
+    Path("au/violations.parquet").write_text("mine")
+    before = list_stamps()
+    assert run(line) == 2 and list_stamps() == before

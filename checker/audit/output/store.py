@@ -46,6 +46,7 @@ class AuditStore:
 
     def __init__(self, folder: StoragePath, inputs: dict[str, Any], user_files: UserFiles | None = None) -> None:
         """Open the folder. Raises UsageError if it holds something else, EnvironmentProblem if it is not writable."""
+        storage.require_own_tables(folder, TABLE_FILES, first_column="execution")
         self.out = folder
         self.folder = folder  # where this audit writes
         self.inputs = inputs
