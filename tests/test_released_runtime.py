@@ -97,6 +97,16 @@ def test_records_of_version_3_finish_a_handover():
     assert [each[:2] for each in group.deliveries[3]] == [(1, 2), (1, 3), (2, 1)]
 
 
+def test_stored_reports_give_the_survivors_one_order():
+    sample = json.loads((RELEASED / "runtime-order.json").read_text())
+    group = Group("centralised", durable=True, self_addressed=True)
+    for process in (2, 3):
+        group.disks[process] = {key: bytes.fromhex(text) for key, text in sample[str(process)].items()}
+        group.start(process)
+    group.run_until_quiet(without=[(2, 1), (3, 1)], rounds=10)
+    assert [each[:2] for each in group.deliveries[3]] == [(3, 1), (2, 1)]
+
+
 def test_a_backup_of_version_2_sends_its_question(tmp_path):
     shutil.copy(VERSION_2 / "1.db", tmp_path)
 

@@ -115,7 +115,7 @@ def replay(
     model needs `model`, and that of a program needs `program`. A mistake raises a `PrecedeError`.
 
     With `expect_fixed`, the verdict is `violated` while the trace's violation recurs, `holds` once this run is free of
-    it and can go on to deliver all its messages, and `incomplete` if the run cannot tell.
+    it and can go on to deliver each message once and in order, and `incomplete` if the run cannot tell.
     """
     with library_call(), open_subject(model, program=program, answer_limit=answer_limit) as subject:
         return (run_regression_test if expect_fixed else run_replay)(file, subject)
