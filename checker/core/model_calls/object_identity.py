@@ -30,11 +30,16 @@ class ObjectIdentity:
 
     def __init__(self, variables: Mapping[int, tuple[str, Any]], named: Iterable[Any]) -> None:
         """`variables` is as in `PureModel`. `named` are the constants that the model's tests of identity name."""
-        self._constants = {id(value): value for value in named}
+        self._constants: dict[int, Any] = {}
         """The objects, by address, that a state may hold in place of an equal one."""
-        self._constants |= {address: value for address, (_, value) in variables.items()}
-        self._sentinels = {address for address, value in self._constants.items() if not isinstance(value, _PLAIN_DATA)}
+        self._sentinels: set[int] = set()
         """The constants that stay themselves in a packet, as they do in the runtime."""
+        self.add_constants([*named, *(value for _, value in variables.values())])
+
+    def add_constants(self, values: Iterable[Any]) -> None:
+        """Take note of objects that the model's code can reach."""
+        self._constants |= {id(value): value for value in values}
+        self._sentinels = {address for address, value in self._constants.items() if not isinstance(value, _PLAIN_DATA)}
 
     def copy_arrival(self, packet: Value) -> Value:
         """Return a packet or signal that shares only sentinels with any other value."""

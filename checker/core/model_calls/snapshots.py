@@ -185,14 +185,11 @@ class PureModel:
 
     def _add_imported_variables(self) -> None:
         """Take note of the globals of the user's modules that the model has imported inside a function."""
-        new = [*sys.modules.items()][self._module_count :]
-        for name, module in new:
-            if is_user_module(name, self.model):
-                for key, value in getattr(module, "__dict__", {}).items():
-                    reached = {} if key.startswith("__") else find_variables(self.model, (value,))
-                    for address, (_, each) in reached.items():
-                        self.variables.setdefault(address, (f"the global {key}", each))
-        self._module_count = len(sys.modules)
+        new, self._module_count = [*sys.modules.items()][self._module_count :], len(sys.modules)
+        if any(getattr(module, "__file__", None) and is_user_module(name, self.model) for name, module in new):
+            self.variables |= find_variables(self.model)
+            if self.identity:
+                self.identity.add_constants(value for _, value in self.variables.values())
 
     def _find_shared(self, copies: Copies) -> Any:
         """Return a copied object that the model keeps between its calls, and could tell from the copy; else None."""
