@@ -17,7 +17,6 @@ from typing import NamedTuple
 
 from precede.checker.programs import ProgramError
 from precede.checker.programs.child import ChildProcess, ProgramExited, ReplyTimeout, wait_for_any
-from precede.checker.programs.control import explain_shared_draw
 from precede.checker.programs.failures import RESET_ADVICE, NondeterministicReply
 from precede.checker.programs.pool import BATCH_WAIT_SECONDS, MAX_CHILDREN
 from precede.checker.programs.protocol import (
@@ -111,8 +110,6 @@ class Replicas:
         for root in self.roots:
             if root.reply.error is not None:
                 raise ProgramError(f"{self.source.name} failed at its start: {root.reply.error}")
-        if shared := explain_shared_draw(self.remarks):
-            raise ProgramError(f"{self.source.name}: {shared}")
         try:
             interfaces = {parse_interface(root.reply.line) for root in self.roots}
             if len(interfaces) > 1:

@@ -171,14 +171,16 @@ def test_a_program_with_an_unusual_source_gets_its_verdict(words, code):
     assert check(program=command, processes=2, sends=3 if "expiry" in words else 2).exit_code == code
 
 
-def test_replicas_that_would_share_an_id_are_refused():
+@pytest.mark.parametrize("options", [{}, {"search": "random"}], ids=str)
+def test_a_violation_of_replicas_that_share_an_id_names_its_line(options):
     with pytest.raises(ProgramError, match=r"shared_id\.py, line 3 draws a random value"):
-        check(replica=f"{CASES}/replicas/shared_id.py:SiteRegister")
+        check(replica=f"{CASES}/replicas/shared_id.py:SiteRegister", **options)
 
 
 @needs_node
-def test_replicas_in_javascript_that_would_share_an_id_are_refused():
-    register = "class Register { static operations = ['write']; write() {} receive() {} view() { return SITE; } }"
+def test_so_does_one_in_javascript():
+    methods = "write(value) { return [SITE, (this.value = value)]; } receive() {} view() { return this.value; }"
+    register = f"class Register {{ static operations = ['write']; {methods} }}"
     Path("site.mjs").write_text(f"\nconst SITE = crypto.randomUUID();\nexport {register}")
     with pytest.raises(ProgramError, match=r"site\.mjs, line 2 draws a random value"):
         check(replica="site.mjs")

@@ -12,6 +12,7 @@ from precede.checker.core.external import NO_FAILURE, excerpt
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.trace import Trace, Violation
 from precede.checker.programs import ProgramError
+from precede.checker.programs.control import explain_shared_draw
 from precede.checker.programs.protocol import JUMP_NAMES
 from ..execution import Execution, ImpossibleMove
 from ..histories import History
@@ -41,6 +42,8 @@ def confirm_finding(problem: ReplicaProblem, name: str, finding: Finding) -> Tra
     violation = _explain(problem, name, finding, [run.histories[me] for me in finding.replicas or run.histories])
     if violation is None:
         return None
+    if (shared := explain_shared_draw(replicas.remarks)) and len({move.replica for move in finding.moves}) > 1:
+        raise ProgramError(f"{replicas.source.name}: a run violates {name}, but {shared}")
     explanation = violation.explanation
     for number, move in enumerate(finding.moves, 1):
         if move.jump:
