@@ -33,7 +33,7 @@ def hide_environment(text: str) -> str:
     if len(text) < MIN_LENGTH:
         return text
     # Reading `os.environ` itself decodes every entry, which takes ten times as long.
-    names, pattern = _build_pattern(frozenset(vars(os.environ)["_data"].items()), len(_earlier))
+    names, pattern = _build_pattern(frozenset(getattr(os.environ, "_data", os.environ).items()), len(_earlier))
     return pattern.sub(lambda found: found[0] if _is_in_path(found) else f"${names[found[0]]}", text) if names else text
 
 
