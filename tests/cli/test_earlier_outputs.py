@@ -136,8 +136,10 @@ def test_other_earlier_outputs_are_reported(line, names, capsys):
 
 
 @pytest.mark.slow
-def test_an_audit_replaces_no_table_of_the_user():
-    line = ["audit", str(SAMPLES.parent / "inputs" / "log.ndjson"), "--out", "au"]
+@pytest.mark.parametrize("words", ["log.ndjson", "sequence.ndjson --sequence offset --key key"])
+def test_an_audit_replaces_no_table_of_the_user(words):
+    log, *options = words.split()
+    line = ["audit", str(SAMPLES.parent / "inputs" / log), *options, "--out", "au"]
     assert run(line) == run(line) != 2
     Path("au/violations.parquet").write_text("mine")
     before = list_stamps()

@@ -144,6 +144,7 @@ class SequenceStore:
     def claim(self, inputs: dict[str, Any]) -> None:
         """Create the folder. Raises UsageError if it holds something else, EnvironmentProblem if that fails."""
         self.inputs = inputs
+        storage.require_own_tables(self.folder, [VIOLATIONS_FILE], first_column="kind")
         try:
             _require_same_audit(self.folder, inputs, has_user_code=False)
             self.folder.mkdir(parents=True, exist_ok=True)

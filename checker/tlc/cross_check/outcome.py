@@ -23,7 +23,7 @@ from precede.checker.core.trace.replay import replay
 from precede.checker.render.report import STYLES, arrange_report, describe_bounds, fit_lines
 from precede.checker.render.run_report import counterexample_lines
 from precede.checker.search.outcome import CheckOutcome
-from precede.checker.support.errors import HOLDS, PrecedeError
+from precede.checker.support.errors import PrecedeError
 from precede.checker.support.formats import TLC, WRITTEN_SPEC
 from precede.checker.support.progress import counted, join_with_and
 from precede.checker.support.stop_reason import StopReason, reason_of
@@ -157,9 +157,9 @@ class CrossCheck(JobResult):
         return [] if self._differences else violated
 
     @property
-    def exit_code(self) -> int:
-        """The exit code of the verdict; 0 if the specification was only written, as no property was to be checked."""
-        return HOLDS if self.written else super().exit_code
+    def is_accepted(self) -> bool:
+        """Whether the specification was only written, so that no property was to be checked."""
+        return bool(self.written)
 
     @property
     def _stopped(self) -> str | None:
