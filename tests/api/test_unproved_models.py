@@ -103,7 +103,8 @@ def test_what_check_finds_beyond_its_bound_is_found_too(monkeypatch):
 
 
 @pytest.mark.usefixtures("without_later_searches")
-def test_the_buffer_is_not_blamed_if_the_rule_has_no_proof_either():
+def test_the_buffer_is_not_blamed_if_the_rule_has_no_proof_either(monkeypatch):
+    monkeypatch.setattr(Searches, "finish_long_runs", lambda _: None)  # they would find its 100,000 sends
     theorem = prove(f"{SLIPS}:Saturating", sends=2, seeds=1)
     assert theorem.verdict == "open" and "hold-back buffer" not in str(theorem)
     assert "min(t, 100_000)" in code_at(theorem.remedy) and "without the limit 100000" in theorem.remedy["text"]

@@ -19,7 +19,7 @@ from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.property_records import MINIMALITY
+from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY
 from precede.checker.render.report import explain_incomplete
 from precede.checker.search.default_check import check_briefly, find_default_bounds
 from precede.checker.search.dispatch import check_problem
@@ -151,9 +151,15 @@ class Searches:
             outcome.long_runs = None
 
     def finish_long_runs(self) -> None:
-        """Test all that `precede check` judges, unless a violation is known."""
-        if not (self._is_finished or self.long_runs.violating):
-            self.outcome.long_runs = self.long_runs.take(self._pose(), self.on_text)
+        """Test all that `precede check` judges. After a violation, test only the open properties that are left."""
+        outcome, long_runs = self.outcome, self.long_runs
+        if not (self._is_finished or long_runs.violating):
+            outcome.long_runs = long_runs.take(self._pose(), self.on_text)
+        while not self._is_finished and long_runs.violating and CAUSAL_ORDER.name not in long_runs.violated:
+            decided = (*outcome.proved, *long_runs.violated)
+            left = [item for item in outcome.question.properties if property_name(item) not in decided]
+            if not (left and long_runs.take(self._pose(left), self.on_text).violation):
+                return
 
     def record_long_runs(self) -> None:
         """Add the violations of the long runs. One of theirs is the counterexample, unless another is as serious."""

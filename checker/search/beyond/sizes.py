@@ -19,6 +19,8 @@ REFERENCE_SHARES = {(3, 0): 2, (4, 0): 2, (6, 0): 2, (12, 0): 2, (3, 16): 2, (2,
 WORK_PER_PROCESS, MAX_CROWD_WORK = 25_000, 2_000_000
 """More processes than usual add work, since each send costs more."""
 SMALL_MARK, MAX_MARK = 100, 2**17
+MAX_REFERENCE_MARK = 1024
+"""The steps of the reference semantics get slower as a run grows, so no work would reach a larger mark."""
 WORK_PER_MESSAGE, MAX_LARGE_WORK, MIN_LARGE_WORK = 8_000, 42_000_000, 2_000_000
 """A larger number adds work. If there are several, they share the most, but each keeps the least."""
 
@@ -48,7 +50,7 @@ def choose_sizes(subject: Subject, effort: float = 1, runs: int | None = None) -
     if is_fast and subject.fast_properties != subject.properties:
         shares |= {(*size, False): share for size, share in REFERENCE_SHARES.items()}
     work = {size: USUAL_WORK * share / sum(shares.values()) for size, share in shares.items()}
-    for mark, more in _share_large_work(subject).items():
+    for mark, more in _share_large_work(subject, MAX_MARK if is_fast else MAX_REFERENCE_MARK).items():
         work[3, mark, is_fast] = work.get((3, mark, is_fast), 0) + more
     crowds = [size for size in work if size[0] > max(USUAL_CROWDS)]
     for size in crowds:
@@ -80,8 +82,8 @@ def _share_usual_work(subject: Subject) -> dict[tuple[int, int], float]:
     return shares | {size: shares.get(size, 0) + scale * share for size, share in own.items()}
 
 
-def _share_large_work(subject: Subject) -> dict[int, float]:
-    wanted = {mark: mark * WORK_PER_MESSAGE for mark in sorted(_list_marks(subject)) if mark > SMALL_MARK}
+def _share_large_work(subject: Subject, most: int) -> dict[int, float]:
+    wanted = {mark: mark * WORK_PER_MESSAGE for mark in sorted(_list_marks(subject)) if SMALL_MARK < mark <= most}
     least = {mark: min(work, MIN_LARGE_WORK, MAX_LARGE_WORK / len(wanted)) for mark, work in wanted.items()}
     scale = min(1, (MAX_LARGE_WORK - sum(least.values())) / max(1, sum(wanted.values())))
     return {mark: max(least[mark], min(work, least[mark] + scale * work)) for mark, work in wanted.items()}
