@@ -125,10 +125,12 @@ class _Expressions:
 
 def _parse_operations(file: str) -> list[ast.BinOp]:
     try:
-        nodes = ast.walk(ast.parse("".join(linecache.getlines(file))))
+        nodes = list(ast.walk(ast.parse("".join(linecache.getlines(file)))))
     except SyntaxError:  # the file has changed since it was loaded
         return []
-    return [node for node in nodes if isinstance(node, ast.BinOp) and type(node.op) in OPERATORS]
+    decorators = (decorator for node in nodes for decorator in getattr(node, "decorator_list", ()))
+    unread = {part for decorator in decorators for part in ast.walk(decorator)}  # such as the size of a cache
+    return [node for node in nodes if isinstance(node, ast.BinOp) and type(node.op) in OPERATORS and node not in unread]
 
 
 def _evaluate(node: ast.expr, variables: Mapping[str, Any]) -> Any:

@@ -9,7 +9,7 @@ from precede.checker.core.vacuity import REQUIRED_EVENTS
 from .calls import ChangedState
 from .player import Player, Stalled
 from .random_plans import Trial
-from .sizes import Size
+from .sizes import SMALL_CROWDS, Size
 from .subject import CUT_OFF, FAILURES, Subject, discard
 from .work import NO_LIMIT, Line, OutOfWork, WorkMeter
 
@@ -130,10 +130,14 @@ class _Sampler:
             self._count(player, player.run.sends - sends, player.run.deliveries - deliveries)
 
     def _note_cut(self, player: Player, reason: BaseException) -> None:
-        calls = player.run.calls
+        run, calls = player.run, player.run.calls
         if not isinstance(reason, OutOfWork):
             self.sample.stopped = STALLED if isinstance(reason, Stalled) else str(reason)
-        elif calls.is_in_call and calls.has_small_states and self.meter.used - calls.charged_work > MIN_RUN_WORK / 2:
+            return
+        is_long_call = calls.is_in_call and self.meter.used - calls.charged_work > MIN_RUN_WORK / 2
+        # A model may need time that is exponential in the processes. Its first round shows that.
+        is_usually_quick = run.bounds.processes <= max(SMALL_CROWDS) or run.sends > run.bounds.processes
+        if is_long_call and is_usually_quick and calls.has_small_states:
             self.sample.failing, self.sample.is_slow = player.plan, True
 
     def _count(self, player: Player, sends: int, deliveries: int) -> None:

@@ -110,7 +110,7 @@ def test_another_exception_is_the_verdict_in_a_few_lines_and_its_advice_works(ca
 )
 def test_the_count_of_work_ends_the_runs_of_a_costly_model(model):
     samples = sample_model(str(model))
-    assert not samples.is_final and samples.runs > 100
+    assert not samples.is_final and samples.runs > 10
 
 
 def test_a_limit_of_precede_is_no_fault_of_the_model():

@@ -91,7 +91,7 @@ def test_a_right_model_raises_no_alarm(name):
     assert not sample_model(f"{CASES}/{name}").is_final
 
 
-@pytest.mark.sample(5)
+@pytest.mark.sample(5, always=["bss-groups"])
 @pytest.mark.parametrize("name", sorted(CATALOG.keys() - {"null"}))
 def test_a_built_in_model_raises_no_alarm(name):
     assert not sample_model(name).is_final
