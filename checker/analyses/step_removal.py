@@ -19,6 +19,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from types import CodeType
 
+from precede.checker.core.code.source import compile_rewritten
 from precede.checker.core.loading.labels import LabelledStatement, ModuleLabels, instrument
 from precede.checker.core.loading.waits import Function, is_no_step, list_blocks, proceeding_branch, proceeding_operand
 
@@ -78,7 +79,7 @@ def remove_step(source: str, filename: str, step: LabelledStep) -> AblatedModule
     for block in blocks:
         block[:] = [replacements.get(id(node), node) for node in block]
     ast.fix_missing_locations(tree)
-    return AblatedModule(compile(tree, filename, "exec", dont_inherit=True), len(replacements), tuple(obstacles))
+    return AblatedModule(compile_rewritten(tree, source, filename), len(replacements), tuple(obstacles))
 
 
 class _CannotRemove(Exception):

@@ -46,6 +46,8 @@ def counterexample_lines(trace: Trace, verbose: bool = False) -> list[Text]:
         raised = [Text(), *failure_lines(failure)] if failure and failure.frames else []
         return [*raised, *_sentence_lines(trace)]
     explanations = _explain(trace)
+    if explanations and not trace.steps and not verbose:  # a send is refused at once, and there is nothing to draw
+        return [*_cause_lines(trace, explanations, verbose), *_sentence_lines(trace)]
     lines = [*_violation_lines(trace), *_draw_with_causes(trace, explanations, verbose, MAX_ROWS)]
     shows_values = any(explanation.conditions or explanation.chain or explanation.step for explanation in explanations)
     if (shows_values or trace.is_excerpt) and not verbose:

@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from types import CodeType, FunctionType, ModuleType
 from typing import NamedTuple
+from weakref import WeakKeyDictionary
 
 from precede.models.attribute_uses import nested_code
 from ..loading.labels import instrument, parse_with_marks
@@ -25,6 +26,9 @@ from .grammar import find_unknown_syntax
 
 Definition = ast.FunctionDef | ast.Lambda
 Rewrite = Callable[[ast.Module], ast.AST]
+
+rewritten_trees = WeakKeyDictionary[CodeType, tuple[str, ast.Module]]()
+"""For the code of each function that `compile_rewritten` has made: the text of its file, and the changed tree."""
 
 
 class MissingSource(Exception):
@@ -54,6 +58,13 @@ def read_source(function: FunctionType) -> str:
     if not _compiles_to(source, code, function.__globals__.get("@pytest_ar")):
         raise ChangedSource(code.co_name)
     return source
+
+
+def compile_rewritten(tree: ast.Module, source: str, filename: str) -> CodeType:
+    """Compile the changed tree of a file, and keep it, so that a run of that code can still be explained."""
+    module = compile(tree, filename, "exec", dont_inherit=True)
+    rewritten_trees.update(dict.fromkeys(nested_code(module), (source, tree)))
+    return module
 
 
 def find_definition(function: FunctionType, rewrite: Rewrite | None = None) -> Definition:

@@ -6,8 +6,9 @@
   `long_calls` and `failing_call` cover what `run_log` cannot repeat, and `step_listing` finds one step of a trace.
   For a reader, `timeline` puts the lines into the order of time, and `folding` leaves out what repeats.
 - The like steps of a long run, in a sentence: `like_steps`.
-- Why a message is stuck or too early: `reasons` and `reason_text`. `deciding_tests` selects the tests that decided,
+- Why a message is stuck or too early: `reasons` and `reason_text`. `deciding_tests` finds the tests that decided,
   `causes` says why they came out so, and `condition_text` describes both.
+- The changes with which the run goes well: `cures`. Like `deciding_tests`, it repeats calls with `switches`.
 - How a message left its sender, if it waited there: `release`.
 - The line that drops an undelivered message: `dropped_messages`, with a `variable_watch`.
 - Why a user's property is false: `false_property`, by the same means. `state_table` compares the processes.

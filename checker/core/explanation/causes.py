@@ -18,13 +18,19 @@ from __future__ import annotations
 import ast
 
 from precede.models import Model
-from .evaluations import DECISIONS, Evaluation, Variable
+from .evaluations import DECISIONS, Evaluation, Log, Variable
 from .probes import COMPREHENSIONS
 
 LOOKUPS = ("get", "pop")
 QUANTIFIERS = ("all", "any")
 CONVERTERS = ("len", "bool", "list", "tuple", "set", "frozenset", "sorted", *QUANTIFIERS)
 """Built-in functions whose result is explained by explaining their argument."""
+
+
+def explain_return(log: Log) -> list[Evaluation]:
+    """Return the evaluations because of which a call gave its result; that result itself if there are none."""
+    result = log.calls[0].result
+    return [] if result is None else explain_result(result) or [result]
 
 
 def explain_result(result: Evaluation) -> list[Evaluation]:

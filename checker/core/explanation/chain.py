@@ -1,10 +1,11 @@
 """Finds the *writer chain* of a decision: the lines that gave the deciding tests their values. It follows one rule.
 
+- For each variable that a test read, the chain has the line of the same call that computed it.
 - For each part of the state that a test read, the chain has the line that last wrote it, and the callers of that line.
 - For each header that a test read, it has the lines of the transmitting call that computed it, and the last writers
   of the parts of the state that these lines read.
 
-Both come from a backward slice of one call, along the inputs of its links.
+They come from a backward slice of one call, along the inputs of its links.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from .condition_text import MAX_TEXT_LENGTH, list_tested
 from .evaluations import Evaluation
 from .last_writers import find_computation
 from .parts import name_part
+from .probes import Site
 from .run_log import Call, RunLog
 
 
@@ -62,6 +64,30 @@ def find_chain(run: RunLog, tested: Slice) -> tuple[ChainLine, ...]:
         lines += [*_describe_computation(computed.links), *_describe_writers(computed.reads, "header")]
         headers += [earlier for earlier in computed.headers if earlier not in headers]
     return tuple(lines[:MAX_CHAIN_LINES])
+
+
+def find_operand_lines(run: RunLog, tests: Sequence[Evaluation]) -> list[ChainLine]:
+    """Return the lines that computed the variables in some tests, the latest first. An index is no operand."""
+    links: dict[Link, None] = {}
+    pending, seen = [operand for test in tests for operand in test.operands], set[Evaluation]()
+    while pending:
+        if (value := pending.pop()) in seen or value.iterable or isinstance(value.value, bool):
+            continue  # what a Boolean came from is listed under its test
+        seen.add(value)
+        if value.variable:
+            pending.append(value.variable.origin)
+            links |= dict.fromkeys(link for link in run.flow.origins.get(value, ()) if _computes_variable(link))
+        else:
+            pending += value.operands[:1] if isinstance(value.site.node, ast.Subscript) else value.operands
+    tested = {quote_statement(test) for test in tests}
+    lines = _describe_computation(link for link in links if quote_statement(link.evaluation) not in tested)
+    return [line._replace(role="operand") for line in lines]
+
+
+def _computes_variable(link: Link) -> bool:
+    """Return False for a literal, and for a line that only names a value or a part of one."""
+    is_plain = isinstance(link.evaluation.site.node, ast.Constant | ast.Subscript)
+    return bool(link.variable) and not link.is_move and (link.evaluation.site.role == "update" or not is_plain)
 
 
 def slice_tests(run: RunLog, call: Call, tests: Iterable[Evaluation]) -> Slice:
@@ -218,7 +244,12 @@ def _walk_callers(evaluation: Evaluation) -> Iterator[Evaluation]:
 
 def quote_statement(evaluation: Evaluation) -> SourceLine:
     """Return the first line and the text of the statement around an expression, without a block in it."""
-    site, statement = evaluation.site, evaluation.site.statement
+    return quote_site(evaluation.site)
+
+
+def quote_site(site: Site) -> SourceLine:
+    """Do as `quote_statement` does, for a site."""
+    statement = site.statement
     if statement is None or (hasattr(statement, "body") and site.node.lineno != statement.lineno):
         return SourceLine(site.file, site.node.lineno, shorten(site.text, MAX_TEXT_LENGTH))
     is_one_line = hasattr(statement, "body") or statement.end_lineno == statement.lineno

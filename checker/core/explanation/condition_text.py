@@ -15,7 +15,7 @@ from types import ModuleType
 from typing import NamedTuple
 
 from precede.models import Model
-from ..trace.explanation_data import Condition
+from ..trace.explanation_data import ENDS, Condition
 from ..trace.values import shorten
 from .buffer_entries import SCALARS
 from .causes import called_name, is_constant, list_causes, without_not
@@ -62,6 +62,8 @@ def _describe_tests(tests: Sequence[_Test], parent: Evaluation | None, depth: in
     for evaluation, row, causes in tests if depth < MAX_CONDITIONS else ():
         site, is_past = evaluation.site, parent is not None and evaluation.time < parent.time
         text, outcome = shorten(site.text, MAX_TEXT_LENGTH), _describe_outcome(evaluation, is_past)
+        if site.statement is None and site.role == "result" and evaluation.probe.caller is None:
+            text, outcome = evaluation.probe.name, ENDS
         lines = [Condition(site.file, site.node.lineno, text, outcome, (row,), depth, evaluation.locate())]
         lines += _describe_tests(causes, parent if is_past else evaluation, depth + 1)
         shape = tuple(line._replace(values=(), execution=None) for line in lines)

@@ -422,6 +422,8 @@ class DataFlow:
                 gives = _describe_whole(operand) + UNCHANGED * is_same
                 links.append(Link(call, next(self._clock), inputs, gives, is_store=True))
                 for key in _list_changed_keys(method, operand.value, operands[-1].value):
+                    if key is WHOLE:
+                        self._writers[call.probe.log].keep_moved(operand.value, self._old_parts[operand], links[-1])
                     self.assignments.assign(operand.value, key, links[-1])
         return links
 
@@ -459,6 +461,7 @@ class DataFlow:
         old, new = self._get_old_and_new(container, key)
         if new is UNKNOWN or isinstance(target.ctx, ast.Del):
             link.value, key = _describe_whole(container), key if isinstance(container.value, dict) else WHOLE
+            self._writers[probe.log].keep_moved(container.value, self._old_parts.get(container, {}), link)
         else:
             suffix = f".{key}" if isinstance(target, ast.Attribute) else f"[{probe.latest[target.slice].shown}]"
             _describe_assignment(link, indexed_source(container) + suffix, new)

@@ -1,113 +1,175 @@
-"""Picks out the tests in a user's model that made a message wait or let it through.
+"""Finds by experiment the tests that decided what a call of the model did with a message.
 
-Each `find_*` function takes the `Log` of one call of the model, which has an `Evaluation` for each executed expression.
-`buffer_entries` says what a buffer entry is. The subject of a test is the message from whose entry its operands came,
-as in `entry.stamp[k] > clock[k]`. All of this is heuristic: it affects only the explanation, never a verdict.
+A test has decided if the call does otherwise when that very evaluation is flipped. A loop that scans again undoes one
+flip, so the outcome may also have to stay for the rest of the call. The `subject` of a test, which is a guess, only
+says where to look first and which of several deciding tests to show.
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Set
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple
 
-from precede.models import Message
-from ..causal_past import MessageId
+from precede.models import Step
+from ..causal_past import MessageId, id_of
 from .causes import (
+    QUANTIFIERS,
     called_name,
-    explain_result,
     is_constant,
     is_missed_lookup,
     is_test,
+    list_causes,
     list_enclosing_tests,
-    list_guards,
-    list_passed_tests,
     without_not,
 )
 from .evaluations import DECISIONS, Evaluation, Log
+from .probes import COMPREHENSIONS, Site
+from .run_log import Call, RunLog
+from .switches import Change, FailedExperiment, Switchboard, can_flip, switch_on
 
-COLLECTING_CALLS = ("append", "appendleft", "add", "insert", "Step", "deliver")
-"""The calls with which models usually add a message to those that a step delivers."""
+MAX_WORK = 100_000
+"""The work of the experiments on one message."""
+MAX_TESTS = 3
 
-
-def find_refusal(log: Log) -> list[Evaluation]:
-    """Return the evaluations because of which the call returned no step, so that its packet has to wait."""
-    result = log.calls[0].result
-    return [] if result is None else explain_result(result) or [result]
-
-
-def find_passing_over(log: Log, message: MessageId) -> list[Evaluation]:
-    """Return the test by which the call last left a message in its buffer; an empty list if it never looked at it.
-
-    A test of the buffer entry's contents is preferred, then a failed lookup in the buffer, then any test about the
-    message.
-    """
-    tests = _tests_of(log, message)
-    of_contents = [test for test in tests if not _uses_whole_entry(test)]
-    lookups = [evaluation for evaluation in log.evaluations if _is_miss_in_buffer(evaluation, message)]
-    return (of_contents or lookups or tests)[-1:]
+Measure = Callable[[Sequence[Step]], int]
+"""Rates the alternative steps of a call. A flip decides if it raises that rating."""
 
 
-def find_skipped_scan(log: Log, buffers: Set[str]) -> list[Evaluation]:
-    """Return the last test that is about no message, and skipped code that names a field in `buffers`."""
+class _Flip(NamedTuple):
+    """The flip of `test` has raised the rating by `gain`, and added or removed so many `other` deliveries."""
 
-    def skips_buffer(test: Evaluation) -> bool:
-        nodes = (node for statement in test.site.branches[not test.truth].code for node in ast.walk(statement))
-        names = (getattr(node, "attr", getattr(node, "id", getattr(node, "value", None))) for node in nodes)
-        return any(isinstance(name, str) and name in buffers for name in names)
-
-    tests = (one for one in log.evaluations if one.site.role == "test" and one.truth is not None and not one.subject)
-    return [test for test in tests if skips_buffer(test)][-1:]
+    test: Evaluation
+    gain: int
+    others: int
 
 
-def find_last_test(log: Log) -> list[Evaluation]:
-    """Return the last test of a call that is not part of another."""
-    return [test for test in log.evaluations if test.site.role in DECISIONS and not list_enclosing_tests(test)][-1:]
+def count_deliveries(steps: Sequence[Step]) -> Counter[MessageId]:
+    """Return how often some steps deliver each message."""
+    return Counter(id_of(message) for step in steps for message in step.delivered)
 
 
-def find_admission(log: Log, message: MessageId, is_received: bool) -> list[Evaluation]:
-    """Return the tests that a message passed before the call delivered it, the earliest first.
+def find_deciding_tests(
+    run: RunLog, calls: Sequence[Call], message: MessageId, measure: Measure
+) -> tuple[Call, list[Evaluation]] | None:
+    """Return the first of the `calls` that has deciding tests, and these in the order of time."""
+    board = Switchboard(run.model, MAX_WORK, run.state_size)
+    with switch_on(run.probed, board):
+        for call in calls:
+            if flips := _find_flips(board, call, message, measure):
+                return call, _choose_tests(flips, message)
+    return None
 
-    `is_received` says that the message came in the call's own packet, and not from a buffer.
-    """
-    # The message counts as delivered where it is last put into a collection, or else where the call returns.
-    collected = [evaluation for evaluation in log.evaluations if _is_collected(evaluation, message)]
-    delivery = collected[-1] if collected else log.calls[0].result
-    if delivery is None:
+
+def _find_flips(board: Switchboard, call: Call, message: MessageId, measure: Measure) -> list[_Flip]:
+    """Try the tests of a call, the latest first. Those of other messages come only if no others decide."""
+    board.fuel = 1000 + 5 * len(call.log.evaluations)
+
+    def repeat(change: Change | None) -> tuple[int, Counter[MessageId]] | None:
+        try:
+            result = board.call(call.method, call.arguments, change)
+        except FailedExperiment:
+            return None
+        steps = (result,) if isinstance(result, Step) else result or ()
+        try:
+            return measure(steps), count_deliveries(steps)
+        except AttributeError, TypeError:  # the changed call has broken the contract of a model
+            return None
+
+    if (real := repeat(None)) is None:
         return []
-    controlling = find_controlling_tests(log, delivery)
-    about_message = [test for test in _tests_of(log, message) if test.time < delivery.time]
-
-    # In the call that receives it, a test of the state alone can also have let a message through.
-    tests = [test for test in controlling if is_received and test.subject is None and not test.site.loops]
-    tests += [test for test in about_message if test in controlling or _selects_entry(test, message)]
-    # If none of these reads the entry's contents, the real test is far from the delivery, as that of `filter` is.
-    if all(map(_uses_whole_entry, tests)):
-        tests += [test for test in about_message if not _uses_whole_entry(test)][-1:]
-    if not tests:  # the test does not mention the message at all, such as `while expected in buffer`
-        tests = [test for test in list_guards(delivery) if test.subject is None and not is_constant(test)][:1]
-    if not tests and is_received:  # the test has raised, as `needed[me]` does inside `try`
-        tests = [test for test in log.evaluations[: delivery.time] if test.site.role == "except"][:1]
-
-    # A loop that rescans the buffer repeats a test. Only its last pass has let the message through.
-    last_pass = {test.site: test.subject for test in tests}
-    tests = [test for test in tests if test.subject == last_pass[test.site]]
-    informative = {test for test in tests if not _uses_whole_entry(test) or test in controlling}
-    return sorted(informative, key=lambda test: test.time)
+    rating, delivered = real
+    flips: list[_Flip] = []
+    decided: set[Site] = set()
+    for test, count in sorted(_list_flippable(call.log), key=lambda pair: _rank(pair[0], message), reverse=True):
+        if board.work <= 0 or (flips and test.subject and test.subject.message != message):
+            break
+        # A lasting flip includes the later ones of its site, so it says nothing if one of these decides.
+        for lasts in (False,) if test.site in decided else (False, True):
+            changed = repeat(Change(test.site, not test.truth, count, lasts))
+            if changed and changed[0] > rating:
+                others = (changed[1] - delivered) + (delivered - changed[1])
+                flips.append(_Flip(test, changed[0] - rating, others.total() - others[message]))
+                decided.add(test.site)
+                break
+    return flips
 
 
-def find_selecting_tests(log: Log, message: MessageId, use: Evaluation) -> list[Evaluation]:
-    """Return the tests that have picked the entry of a message from a buffer, before its `use`."""
-    return [test for test in _tests_of(log, message) if test.time < use.time and _selects_entry(test, message)]
+def _list_flippable(log: Log) -> Iterator[tuple[Evaluation, int]]:
+    """Yield the tests and Booleans of a call that are no settings, each with its number among those of its site."""
+    counts = Counter[Site]()
+    for one in log.evaluations:
+        if one.iterable is None:
+            counts[one.site] += 1
+            if one.truth is not None and can_flip(one.site, one.value) and not is_constant(without_not(one)):
+                yield one, counts[one.site]
 
 
-def _tests_of(log: Log, message: MessageId) -> list[Evaluation]:
-    """Return the outermost tests whose subject is the message."""
+def _rank(test: Evaluation, message: MessageId) -> tuple[int, int]:
+    """Return a key that is highest for a late test of the message, and lowest for an early test of another."""
+    return 0 if test.subject is None else 1 if test.subject.message == message else -1, test.time
 
-    def is_about(test: Evaluation) -> bool:
-        return test.subject is not None and test.subject.message == message
 
-    tests = (evaluation for evaluation in log.evaluations if is_test(evaluation) and is_about(evaluation))
-    return [test for test in tests if not any(map(is_about, list_enclosing_tests(test)))]
+def _choose_tests(flips: Sequence[_Flip], message: MessageId) -> list[Evaluation]:
+    """Keep the flips that change the fewest other deliveries, and of these the innermost, each in its formula."""
+    best = max((flip.gain, -flip.others) for flip in flips)
+    deciding = {flip.test for flip in flips if (flip.gain, -flip.others) == best}
+    outer = {around for test in deciding for around in _list_parents(test)}
+    # A Boolean that is passed to a helper is tested there.
+    outer |= {argument for test in deciding for argument in test.probe.arguments}
+    innermost = [test for test in deciding - outer if deciding.isdisjoint(_list_all_causes(test))] or [*deciding]
+    tests = {_widen(test, deciding) for test in innermost}
+    tests = {test for test in tests if not _is_flag(test)} or tests
+    ranked = sorted(tests, key=lambda test: _rank(test, message), reverse=True)
+    sites = [*dict.fromkeys(test.site for test in ranked)][:MAX_TESTS]
+    return sorted((test for test in tests if test.site in sites), key=lambda test: test.time)
+
+
+def _list_parents(evaluation: Evaluation) -> Iterator[Evaluation]:
+    while evaluation.parent is not None:
+        evaluation = evaluation.parent
+        yield evaluation
+
+
+def _list_all_causes(test: Evaluation) -> set[Evaluation]:
+    """Return the evaluations that gave a test its value, such as the comparison that was assigned to a variable."""
+    found, pending = set[Evaluation](), [test]
+    while pending:
+        # The argument of a helper does not stand for the test in the helper.
+        causes = set(list_causes(pending.pop())) - found - set(test.probe.arguments)
+        found |= causes
+        pending += causes
+    return found - {test}
+
+
+def _widen(test: Evaluation, deciding: set[Evaluation]) -> Evaluation:
+    """Return the largest formula of `and`, `or`, `not`, `all` and `any` that contains a test and decides too."""
+    for around in _list_parents(test):
+        is_connective = isinstance(around.site.node, (ast.BoolOp, ast.UnaryOp, *COMPREHENSIONS))
+        if around.probe is not test.probe or not (is_connective or called_name(around) in QUANTIFIERS):
+            break
+        test = around if around in deciding else test
+    return test
+
+
+def _is_flag(test: Evaluation) -> bool:
+    """Return whether a test only reads a literal from a variable, as the first pass of `while progress` does."""
+    variable = without_not(test).variable
+    return variable is not None and isinstance(variable.origin.site.node, ast.Constant)
+
+
+def list_tests(log: Log) -> list[Evaluation]:
+    """Return the outermost tests of a call, apart from those of settings."""
+    tests = (one for one in log.evaluations if one.site.role in DECISIONS and not is_constant(without_not(one)))
+    return [test for test in tests if not list_enclosing_tests(test)]
+
+
+def list_looks(log: Log, message: MessageId) -> list[Evaluation]:
+    """Return where a call has looked for a message: its failed searches in a dict that holds it, or else its tests."""
+    misses = [one for one in log.evaluations if _is_miss_in_buffer(one, message)]
+    tests = [one for one in log.evaluations if is_test(one) and one.subject and one.subject.message == message]
+    return misses or [test for test in tests if not any(around in tests for around in list_enclosing_tests(test))]
 
 
 def _is_miss_in_buffer(evaluation: Evaluation, message: MessageId) -> bool:
@@ -123,57 +185,3 @@ def _is_miss_in_buffer(evaluation: Evaluation, message: MessageId) -> bool:
         is_absent = evaluation.truth is isinstance(node.ops[0], ast.NotIn)
         return is_absent and message in evaluation.operands[-1].held_messages
     return is_missed_lookup(evaluation) and message in evaluation.operands[0].held_messages
-
-
-def find_controlling_tests(log: Log, reached: Evaluation) -> list[Evaluation]:
-    """Return the tests whose other outcome would have kept the call from getting to the evaluation `reached`."""
-    path = [reached]  # and the call expressions that were running around it
-    while (caller := path[-1].probe.caller) is not None:
-        path.append(caller)
-    tests = [test for place in path for test in (*list_guards(place), *list_passed_tests(place))]
-    # An exception leaves all functions, so a test that has avoided one counts wherever it ran.
-    for test in log.evaluations[: reached.time]:
-        other_branch = test.site.branches.get(not test.truth)
-        if other_branch and other_branch.raises:
-            tests.append(test)
-    return tests
-
-
-def _uses_whole_entry(test: Evaluation) -> bool:
-    """Return whether a test uses the buffer entry as a whole, as `entry not in ready` does, and not its contents.
-
-    Such a test only manages the buffer, and says little about why a message may be delivered.
-    """
-    test = without_not(test)
-    operands = test.operands if isinstance(test.site.node, ast.Compare) and not test.callee else [test]
-    return any(test.subject and operand.entry == test.subject.message for operand in operands)
-
-
-def _is_collected(evaluation: Evaluation, message: MessageId) -> bool:
-    """Return whether the message itself, not its entry, goes into a collection: presumably that of the deliveries."""
-    parent, is_message = evaluation.parent, evaluation.entry == message and isinstance(evaluation.value, Message)
-    if not is_message or parent is None or evaluation.iterable:
-        return False
-    is_in_literal = isinstance(parent.site.node, ast.List | ast.Tuple | ast.Set) and parent.entry is None
-    return is_in_literal or evaluation.site.role == "element" or called_name(parent) in COLLECTING_CALLS
-
-
-def _selects_entry(test: Evaluation, message: MessageId) -> bool:
-    """Return whether a test picks an entry from the buffer: as a filter, in a function that finds it, or to move it."""
-    result = test.probe.result
-    if result is not None and result.entry == message and test in (*list_guards(result), *list_passed_tests(result)):
-        return True
-
-    # Otherwise it must guard a later use of the buffer entry as a whole or of its key, such as `ready.append(entry)`.
-    def is_key(one: Evaluation) -> bool:
-        is_collected = one.site.role == "element" or (one.parent and called_name(one.parent) == "append")
-        is_from_buffer = one.subject is not None and one.subject.message == message and one.subject.is_item
-        return bool(is_collected and is_from_buffer and isinstance(one.site.node, ast.Name))
-
-    later = (evaluation for evaluation in test.probe.log.evaluations[test.time :] if evaluation.probe is test.probe)
-    uses = (evaluation for evaluation in later if evaluation.entry == message or is_key(evaluation))
-    # `is_container` marks a use that only reads a field, as `entry` in `entry.stamp` does.
-    moves = (
-        use for use in uses if not use.site.is_container and list_enclosing_tests(use) == list_enclosing_tests(test)
-    )
-    return any(test in list_guards(move) for move in moves)

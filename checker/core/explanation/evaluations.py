@@ -182,7 +182,7 @@ class Probe:
     """
 
     def __init__(self, log: Log, sites: Sequence[Site], python: FrameType, parameters: dict[str, Any]) -> None:
-        self.log, self.sites = log, sites
+        self.log, self.sites, self.name = log, sites, python.f_code.co_name
         self.parameters = {name.lstrip("*"): value for name, value in parameters.items()}
         self.passed = [value for _, _, value in list_passed(parameters)]
         """The values that it was given, with the items of `*args` and `**kwargs` in place of these."""

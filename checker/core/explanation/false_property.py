@@ -16,10 +16,9 @@ from ..property_functions import ALL_STATES
 from ..semantics import Run, StepTaken
 from ..semantics.monitor import Monitor
 from ..trace.explanation_data import MAX_CHAIN_LINES, MAX_CHAIN_PARTS, NO_MESSAGE, ChainLine, Condition, Reason
-from .causes import called_name
+from .causes import called_name, explain_return
 from .chain import Slice, find_chain, slice_tests
 from .condition_text import describe_conditions, list_tested
-from .deciding_tests import find_refusal
 from .evaluations import Log
 from .parts import has_fields, parts_of
 from .run_log import Call, RunLog
@@ -45,7 +44,7 @@ def explain_property(item: UserProperty, start: Run, run: RunLog) -> Reason | No
         calls.append((parameter, source, call))
     fields = _find_named_fields([call.log for parameter, _, call in calls if parameter in ALL_STATES])
     for parameter, source, call in calls:
-        tests = find_refusal(call.log)
+        tests = explain_return(call.log)
         conditions = conditions or describe_conditions(tests)
         tested = slice_tests(source, call, list_tested(tests))
         if fields:

@@ -1,12 +1,14 @@
 """Knows the line that last wrote each part of a process's state, while one call of the model reads and changes it.
 
 A part is written by an assignment to it or to a part around it, even of its old value. It is not written when it is
-only carried over into a new immutable state, as `clock` is by `State(state.clock, log)`.
+only carried over into a new immutable state, as `clock` is by `State(state.clock, log)`. Nor is an item that moves
+to another index because one before it is removed or inserted.
 """
 
 from __future__ import annotations
 
 import ast
+from collections import Counter, defaultdict
 from collections.abc import Hashable, Mapping, Set
 from dataclasses import dataclass
 from typing import Any, NamedTuple
@@ -14,7 +16,7 @@ from typing import Any, NamedTuple
 from precede.models import Packet, Signal
 from .assignments import Assignments, Link, latest
 from .evaluations import Log
-from .parts import Path, is_atom, parts_of
+from .parts import SEQUENCES, Path, is_atom, parts_of
 from .value_text import format_object, show_value
 
 MAX_DEPTH = 20
@@ -67,6 +69,8 @@ class LastWriters:
         self._known: dict[Path, _Known] = {}
         self._locations: dict[int, tuple[Any, Location]] = {}
         """The containers of the state, by address. They are kept alive, so that no address is used twice."""
+        self._moved: dict[Link, dict[int, Link | None]] = {}
+        """For a line that has inserted or removed items of a sequence: the writers of the others, by new index."""
         root = Location(())
         if previous and origins:  # a state without origins comes from a call that was not recorded
             own = [link for link in origins if previous._is_own(link)]
@@ -102,6 +106,24 @@ class LastWriters:
         self._locate(part, location)
         return location
 
+    def keep_moved(self, sequence: Any, old_items: Mapping[int, Any], change: Link) -> None:
+        """Let the items that `change` has only moved keep their writers. Call this before it is recorded."""
+        if not (isinstance(sequence, SEQUENCES) and self.has(sequence)) or len(sequence) == len(old_items):
+            return
+        outer, stored = self._locations[id(sequence)][1], defaultdict[int, list[Link | None]](list)
+        for index, item in old_items.items():
+            location = self._descend(outer, sequence, index)
+            if isinstance(item, tuple) or not _list_parts(location, item):
+                stored[id(item)].append(self._find_writer(location, item))
+            else:  # if several lines have written its parts, no one of them stands for it
+                first, *others = self.list_writers(location, item)
+                stored[id(item)].append(None if others else first.writer)
+        # Equal numbers are one object, so where one occurs several times, it is unknown which has moved.
+        writers = {address: found[0] for address, found in stored.items() if len(set(found)) == 1}
+        counts = Counter(map(id, sequence))
+        kept = ((index, id(item)) for index, item in enumerate(sequence) if counts[id(item)] <= len(stored[id(item)]))
+        self._moved[change] = {index: writers.get(address) for index, address in kept}
+
     def list_writers_at_start(self) -> list[Link]:
         """Return the links that had last written some part when the call began."""
         return [known.writer for known in self._known.values() if known.writer]
@@ -131,8 +153,9 @@ class LastWriters:
             location = self._cover(location, own)
         update = self._assignments.last_update(container)
         if self._is_own(update) and latest(update, location.link) is update:
-            # `update` on a dict leaves the other keys alone, but `pop(0)` or `sort` gives every index an item.
-            location = Location(location.path, update, may_keep=isinstance(container, dict))
+            # `update` on a dict leaves the other keys alone, but `sort` gives every index an item.
+            stored = self._moved.get(update, {}).get(key) if update else None
+            location = Location(location.path, stored or update, may_keep=isinstance(container, dict))
         return location
 
     def _cover(self, location: Location, link: Link | None) -> Location:

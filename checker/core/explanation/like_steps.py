@@ -15,6 +15,7 @@ from precede.checker.support.progress import counted, join_with_and
 from ..causal_past import MessageId
 from ..semantics.event_text import DisplayNames
 from ..trace.data import Trace, TraceStep
+from ..trace.explanation_data import ONCE
 from ..trace.text import name_messages
 from ..trace.values import printable
 from .reason_text import Explanation
@@ -71,8 +72,9 @@ def _list_steps_of_violation(trace: Trace) -> Iterator[int]:
 def _list_explained_steps(explanations: Sequence[Explanation]) -> Iterator[int | None]:
     """Yield the steps of the deciding tests, and those of the chain that is shown without `--verbose`."""
     for one in explanations:
-        yield from (one.tested, one.step)
-    yield from (line.step for one in explanations[:1] for section in one.chain for line in section.lines)
+        yield from (one.tested, one.step, *(cure.step for cure in one.cures if cure.value.endswith(ONCE)))
+    chains = [one.chain for index, one in enumerate(explanations) if index == 0 or one.is_dropped or one.cures]
+    yield from (line.step for chain in chains for section in chain for line in section.lines)
 
 
 def _describe(names: DisplayNames, steps: Sequence[TraceStep]) -> str:

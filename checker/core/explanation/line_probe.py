@@ -35,32 +35,39 @@ class FunctionLog(NamedTuple):
     sites: tuple[Site, ...]
     probe_class: type[LineProbe]
 
-    def begin(self, line: int, parameters: dict[str, Any]) -> LineProbe | _IdleProbe:
+    def begin(self, line: int, parameters: dict[str, Any]) -> LineProbe | IdleProbe:
         """Return the probe for a new call of the function that is defined in `line`."""
         if (log := self.log()) is None or log.is_paused:
-            return _IdleProbe()
+            return IdleProbe()
         return self.probe_class(log, self.sites, sys._getframe(1), line, parameters)
 
 
-class _IdleProbe:
+class IdleProbe:
     """Stands in for a `Probe` while the log is paused, and records nothing."""
 
     def __enter__(self) -> Self:
         return self
 
-    def enter(self, *_: object) -> None:
+    def enter(self, *_: object) -> Any:
+        """Do nothing."""
         return None
 
     def leave(self, evaluation: None, value: Any = None) -> Any:
+        """Pass a value on."""
         return value
 
     __exit__ = begin_iteration = bind = catch = reach = repeat = skip_line = enter
     iterate = iterate_async = store = leave
 
     def suspend(self, value: Any) -> Any:
+        """Pass a value on."""
         return value
 
     wait = suspend
+
+    def runs(self, index: int) -> bool:
+        """Let a statement run."""
+        return True
 
 
 async def _await(awaitable: Awaitable[Any]) -> Any:
@@ -137,6 +144,10 @@ class LineProbe(Probe):
         """Record that the expressions of the present line have no expression probes."""
         with self.log.pause():
             self.log.add_unrecorded(f"the use of `yield` ({self.frame.latest.file}:{self.frame.latest.line})")
+
+    def runs(self, index: int) -> bool:
+        """Let the statement run that begins with a site. Only an experiment skips one."""
+        return True
 
     def reach(self, line: int) -> None:
         """Record that a statement begins."""

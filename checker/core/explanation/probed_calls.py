@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import io
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager, redirect_stderr, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, redirect_stderr, suppress
 from functools import cache, partial
 from types import CodeType, FunctionType
 from typing import Any, NamedTuple
@@ -26,11 +26,16 @@ from ..property_functions import ALL_STATES, MODEL_VALUES
 from .assignments import Assignments
 from .evaluations import Log
 from .line_probe import FunctionLog, LineProbe
-from .probes import ProbedCode, compile_with_probes, with_log
+from .probes import ProbedCode, Site, compile_with_probes, with_log
 from .unrecorded_code import watch_calls
 
 MAX_FUNCTIONS = 200
 """Compiling a function with probes takes some milliseconds. Beyond this number, calls are shown with their values."""
+
+Functions = dict[FunctionType, tuple[CodeType, ProbedCode | None]]
+"""Functions of a model, with their own and their probed code."""
+LogMaker = Callable[[tuple[Site, ...]], object]
+"""Given the sites of a function, returns the object from which its calls get their probes."""
 
 
 class Outcome(NamedTuple):
@@ -49,8 +54,8 @@ class ProbedModel:
 
     def __init__(self, model: Model, assignments: Assignments) -> None:
         self._model, self._pure, self._assignments = model, PureModel(model), assignments
-        self._code: dict[str, dict[FunctionType, tuple[CodeType, ProbedCode | None]]] = {}
-        """For each method, the functions that it may call, the nearest first, with their own and their probed code."""
+        self._code: dict[str, Functions] = {}
+        """For each method, the functions that it may call, the nearest first."""
         self._is_of_model = cache(partial(_is_module_of, model))
 
     def call(
@@ -130,7 +135,20 @@ class ProbedModel:
         return step
 
     @contextmanager
-    def _probes_inserted(self, method: str, log: Log, probe_class: type[LineProbe], *roots: object) -> Iterator[None]:
+    def connect(self, make_log: LogMaker) -> Iterator[Callable[[], None]]:
+        """Give other probes to all functions that were recorded so far. Yield a function that clears their caches."""
+        functions = {function: codes for found in self._code.values() for function, codes in found.items()}
+        with (
+            discard_prints(),
+            redirect_stderr(io.StringIO()),
+            isolate_caches(self._model) as reset,
+            _replace_code(functions, make_log),
+        ):
+            yield reset
+
+    def _probes_inserted(
+        self, method: str, log: Log, probe_class: type[LineProbe], *roots: object
+    ) -> AbstractContextManager[None]:
         key = method if method not in HANDLERS else ""  # the code of all handlers is found together
         if key not in self._code:
             # A library's wrapper, such as that of `contextmanager`, bears the module's name of the function in it.
@@ -138,13 +156,18 @@ class ProbedModel:
             functions = [one for one in found if self._is_of_model(one.__globals__.get("__name__") or "")]
             del functions[MAX_FUNCTIONS:]
             self._code[key] = {function: (get_code(function), compile_with_probes(function)) for function in functions}
-        with ExitStack() as stack:
-            for function, (compiled_from, probed) in self._code[key].items():
-                if probed and get_code(function) is compiled_from:
-                    code = with_log(probed.code, FunctionLog(ref(log), tuple(probed.sites), probe_class))
-                    stack.callback(restore_code, function, code, function.__code__)
-                    function.__code__ = code
-            yield
+        return _replace_code(self._code[key], lambda sites: FunctionLog(ref(log), sites, probe_class))
+
+
+@contextmanager
+def _replace_code(functions: Functions, make_log: LogMaker) -> Iterator[None]:
+    with ExitStack() as stack:
+        for function, (compiled_from, probed) in functions.items():
+            if probed and get_code(function) is compiled_from:
+                code = with_log(probed.code, make_log(tuple(probed.sites)))
+                stack.callback(restore_code, function, code, function.__code__)
+                function.__code__ = code
+        yield
 
 
 def _is_module_of(model: Model, module: str) -> bool:

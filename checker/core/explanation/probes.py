@@ -4,7 +4,8 @@
 
 and so on for the operands. `leave` returns the value that it is given, so each expression is still evaluated once, and
 in Python's order. The number is the index of a `Site`. An assignment or `del` is followed by `__probe__.store(7)`.
-A statement is preceded by `__probe__.reach(line)`. `line_probe` implements the probe.
+A statement is preceded by `__probe__.reach(line)`, and a simple one runs only `if __probe__.runs(7)`. `line_probe`
+implements the probe of a record, and `switches` that of an experiment.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from precede.checker.support.notebook_cells import name_source
 from precede.models.attribute_uses import nested_code
 from ..code.bytecode import get_code
 from ..code.grammar import find_unknown_syntax
-from ..code.source import MissingSource, find_first_line, read_source
+from ..code.source import MissingSource, find_first_line, read_source, rewritten_trees
 
 PROBE = "__probe__"
 PLACEHOLDER = "<the log of evaluations>"
@@ -31,7 +32,7 @@ PLACEHOLDER = "<the log of evaluations>"
 LAMBDA = "<lambda>"
 YIELDS = (ast.Yield, ast.YieldFrom)
 COMPREHENSIONS = (ast.GeneratorExp, ast.ListComp, ast.SetComp, ast.DictComp)
-JUMPS = (ast.Return, ast.Break, ast.Continue, ast.Raise)
+SKIPPABLE = (ast.Assign, ast.AnnAssign, ast.AugAssign, ast.Delete, ast.Expr, ast.Break, ast.Continue)
 NEWER_SYNTAX = {"TemplateStr", "Interpolation", "TypeAlias", *(kind.__name__ for kind in COMPREHENSIONS)}
 """The nodes that get probes although they are not in `grammar`, as a comprehension with a star is not."""
 Function = ast.FunctionDef | ast.AsyncFunctionDef
@@ -41,16 +42,13 @@ class Branch(NamedTuple):
     """What the statements in one branch of a test can do.
 
     `results` has the source text of whatever they return, yield or raise. `changes` has the variables that they assign
-    or call a method of. The flags say whether they contain a `break`, a `continue` or a `raise`. `code` has them, and
-    the rest of their block if the other branch leaves it.
+    or call a method of. The flags say whether they contain a `break` or a `continue`.
     """
 
     results: frozenset[str] = frozenset()
     changes: frozenset[str] = frozenset()
     breaks: bool = False
     continues: bool = False
-    raises: bool = False
-    code: tuple[ast.stmt, ...] = ()
 
 
 @dataclass(eq=False)
@@ -96,12 +94,16 @@ class ProbedCode(NamedTuple):
 
 def compile_with_probes(function: FunctionType) -> ProbedCode | None:
     """Return a function's code with probes; None if its source is missing, changed, ambiguous or too new."""
+    code = get_code(function)
     try:
         source = read_source(function)
+        functions = _list_functions(source)
     except MissingSource:
-        return None
-    code = get_code(function)
-    found = [one for one in _list_functions(source) if one.name == code.co_name]
+        if code not in rewritten_trees:
+            return None
+        source, tree = rewritten_trees[code]
+        functions = _find_functions(tree)
+    found = [one for one in functions if one.name == code.co_name]
     found = [one for one in found if find_first_line(cast(ast.FunctionDef, one)) == code.co_firstlineno]
     is_written = len(found) == 1 and not code.co_filename.startswith("<")  # unlike attrs' code
     return _compile(found[0], code, name_source(code.co_filename), source) if is_written else None
@@ -110,7 +112,11 @@ def compile_with_probes(function: FunctionType) -> ProbedCode | None:
 @lru_cache(maxsize=128)
 def _list_functions(source: str) -> list[Function]:
     """Return the functions, coroutines and lambdas of a file."""
-    nodes = (_define_lambda(node) if isinstance(node, ast.Lambda) else node for node in ast.walk(ast.parse(source)))
+    return _find_functions(ast.parse(source))
+
+
+def _find_functions(tree: ast.Module) -> list[Function]:
+    nodes = (_define_lambda(node) if isinstance(node, ast.Lambda) else node for node in ast.walk(tree))
     return [node for node in nodes if isinstance(node, Function)]
 
 
@@ -166,8 +172,8 @@ def _compile_definition(definition: Function, like: CodeType) -> CodeType:
     return next(inner for inner in nested_code(compiled) if inner.co_qualname.endswith(f"{owner.name}.{like.co_name}"))
 
 
-def _summarize(statements: Sequence[ast.stmt], other: Sequence[ast.stmt], rest: Sequence[ast.stmt]) -> Branch:
-    """Describe one branch of a test. `other` is the other branch, and `rest` follows both in their block."""
+def _summarize(statements: Sequence[ast.stmt]) -> Branch:
+    """Describe one branch of a test."""
     results, changes = set(), set()
     nodes = [node for statement in statements for node in ast.walk(statement)]
     for node in nodes:
@@ -177,9 +183,7 @@ def _summarize(statements: Sequence[ast.stmt], other: Sequence[ast.stmt], rest: 
             case ast.Name(name, ast.Store()) | ast.Call(ast.Attribute(ast.Name(name))):
                 changes.add(name)
     kinds = set(map(type, nodes))
-    jumps = ast.Break in kinds, ast.Continue in kinds, ast.Raise in kinds
-    code = (*statements, *(rest if other and isinstance(other[-1], JUMPS) else ()))
-    return Branch(frozenset(results), frozenset(changes), *jumps, code)
+    return Branch(frozenset(results), frozenset(changes), ast.Break in kinds, ast.Continue in kinds)
 
 
 def _call_probe(method: str, *arguments: ast.expr | int | str) -> ast.Call:
@@ -238,8 +242,6 @@ class _ProbeInserter(ast.NodeTransformer):
         self.nonlocals = frozenset[str]()
         self.originals: dict[ast.AST, ast.stmt] = {}
         """For each statement that is being rewritten, the one that it was copied from."""
-        self.rest: Sequence[ast.stmt] = ()
-        """The statements after the present one in its block."""
         self.guard: Site | None = None
         self.loops: tuple[ast.AST, ...] = ()
         self.depth = 0
@@ -343,16 +345,16 @@ class _ProbeInserter(ast.NodeTransformer):
         first, probed = len(self.sites), self._probe(test, role)
         if not isinstance(test, YIELDS):
             self.guard = self.sites[first]
-            yes, no, rest = ([self.originals.get(one, one) for one in block] for block in (body, orelse, self.rest))
-            self.guard.branches = {True: _summarize(yes, no, rest), False: _summarize(no, yes, rest)}
+            yes, no = ([self.originals.get(one, one) for one in block] for block in (body, orelse))
+            self.guard.branches = {True: _summarize(yes), False: _summarize(no)}
         return probed
 
     def _visit_block(self, statements: Sequence[ast.stmt]) -> list[ast.stmt]:
         """Visit statements. A test in one of them does not guard the next."""
         block: list[ast.AST] = []
-        outer = self.guard, self.statement, self.rest
-        for index, statement in enumerate(statements, 1):
-            self.statement, self.rest = self.originals.get(statement), statements[index:]
+        outer = self.guard, self.statement
+        for statement in statements:
+            self.statement = self.originals.get(statement)
             if self.statement and _is_executed(statement) and statement.lineno != self.line:
                 block.append(self._reach(statement.lineno))
             if _uses_value_of_yield(statement):
@@ -360,6 +362,7 @@ class _ProbeInserter(ast.NodeTransformer):
             if isinstance(statement, ast.Return | ast.Assign) and isinstance(statement.value, ast.Lambda):
                 block.append(self._probe_lambda(statement.value))
                 statement.value = ast.copy_location(ast.Name(LAMBDA, ast.Load()), statement.value)
+            start, first = len(block), len(self.sites)
             match statement:
                 case ast.Pass() | ast.Break() | ast.Continue():  # they have no expression that would show that they ran
                     block += [ast.Expr(self._probe(ast.Constant(None, lineno=statement.lineno))), statement]
@@ -369,7 +372,12 @@ class _ProbeInserter(ast.NodeTransformer):
                     block += self._probe_assignment(statement)
                 case _:
                     block.append(self.visit(statement))
-            self.guard, self.statement, self.rest = outer
+            # Without its last `return`, any function gives None, and that experiment says nothing.
+            is_early_return = isinstance(statement, ast.Return) and bool(self.guard or self.loops)
+            if first < len(self.sites) and (isinstance(statement, SKIPPABLE) or is_early_return):
+                instead: list[ast.stmt] = [ast.Continue()] if isinstance(statement, ast.Break) else []
+                block[start:] = [ast.If(_call_probe("runs", first), block[start:], instead)]  # type: ignore[arg-type]
+            self.guard, self.statement = outer
         return block  # type: ignore[return-value]
 
     def _probe_lambda(self, node: ast.Lambda) -> ast.stmt:

@@ -17,14 +17,18 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from itertools import groupby
+from textwrap import wrap
 from typing import NamedTuple
 
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.progress import join_with_and
-from ..causal_past import MessageId
+from ..causal_past import MessageId, format_message_id
+from ..property_records import SEND_PROGRESS
 from ..trace.data import Delivery, Trace
 from ..trace.explanation_data import (
+    ENDS,
     MAX_REASONS,
+    ONCE,
     TAKES,
     ChainLine,
     Condition,
@@ -46,6 +50,13 @@ MAX_INITIAL_LENGTH, MAX_UNCHANGED_LENGTH = 49, 34
 """So many characters of parts fit into a line of 80, beside the words that say that they are unchanged."""
 MAX_SECTION_LINES = 10
 """Of a longer section of the writer chain, the terminal shows only the latest lines."""
+MAX_LINES, WIDTH = 25, 80
+"""Without `--verbose`, the explanations together take at most so many lines of this width."""
+MAX_LIKE_WRITERS = 2
+"""If one line has written more parts in different steps, such as the entries of a buffer, only one is shown."""
+MAX_PARTS_LENGTH = 130
+CURES_TITLE = "Experiments (not repairs) show that this run delivers everything in order if:"
+UNDECIDED = ". No deciding test was found. It last tested:"
 NO_SOURCE_OF_PROGRAM = "precede does not see the source of a program, so it cannot name the test."
 NO_SOURCE_OF_MODEL = "This trace does not record a test of it."
 
@@ -55,6 +66,8 @@ class ChainSection(NamedTuple):
 
     title: str
     lines: tuple[ChainLine, ...]
+    omitted: int = 0
+    """How many further lines only `--verbose` shows."""
 
 
 class Explanation(NamedTuple):
@@ -82,6 +95,7 @@ class Explanation(NamedTuple):
     """Whether the message was dropped after its last test. The `chain` then has only the line that dropped it."""
     table: StateTable | None = None
     """For a property of all states, the fields that matter. It precedes the `chain`."""
+    cures: tuple[ChainLine, ...] = ()
 
 
 class Row(NamedTuple):
@@ -115,9 +129,22 @@ def explain_messages(trace: Trace) -> list[Explanation]:
         return [_explain_property(trace, trace.reasons[0])]
     wrong = trace.wrong_delivery
     stuck = find_stuck_messages(trace)
-    if trace.is_of_log or trace.is_of_replicas or not (wrong or stuck):
+    is_blocked = trace.violation is not None and trace.violation.property == SEND_PROGRESS.name
+    if trace.is_of_log or trace.is_of_replicas or not (wrong or stuck or is_blocked):
         return []
     trace = add_listing(trace)
+    if trace.reasons and trace.reasons[0].kind == "blocked":
+        found = [_explain_blocked_send(trace, trace.reasons[0])]
+    else:
+        found = _explain_copies(trace, wrong, stuck)
+    cures = tuple(cure for reason in trace.reasons for cure in reason.cures)
+    if found:  # they end what is said of a delivery, and precede the other stuck messages
+        index = -1 if wrong else 0
+        found[index] = found[index]._replace(cures=cures)
+    return found
+
+
+def _explain_copies(trace: Trace, wrong: Delivery | None, stuck: list[Delivery]) -> list[Explanation]:
     reasons = {(reason.message, reason.process): reason for reason in trace.reasons if reason.kind != "released"}
     if wrong is None:
         dropped = {copy for copy, reason in reasons.items() if reason.drop}
@@ -139,7 +166,7 @@ def explain_messages(trace: Trace) -> list[Explanation]:
         return releases or found
     # If the receiver has tested nothing, there is no more to say of it than the remarks.
     release, admission = releases[0]._replace(step=found[0].step), found[0]
-    is_tested = admission.conditions or admission.chain
+    is_tested = (admission.conditions or admission.chain) and not reasons[wrong].is_undecided
     return [release, *found] if is_tested else [release._replace(remarks=admission.remarks)]
 
 
@@ -151,9 +178,83 @@ def explanation_lines(trace: Trace, explanations: Sequence[Explanation], verbose
 def explanation_rows(trace: Trace, explanations: Sequence[Explanation], verbose: bool = False) -> list[Row]:
     """Return all that the terminal and the page say of the explanations, each after an empty row.
 
-    Unless `verbose`, all stuck messages but the first only have their tests, and a final state is listed only for
-    want of tests. A line of the source is quoted once, and from then on named by its file and number.
+    Unless `verbose`, all stuck messages but the first only have their tests, a final state is listed only for want of
+    tests, and the least important lines are left out until the rest fits into `MAX_LINES`.
     """
+    if verbose:
+        return _list_rows(trace, explanations, verbose=True)
+    shown = [one._replace(chain=tuple(_abridge_section(one, part) for part in one.chain)) for one in explanations]
+    rows, note = _list_rows(trace, shown, verbose=False), []
+    while _count_lines([*rows[1:], *note]) > MAX_LINES and (shorter := _shorten_explanations(trace, shown)):
+        shown, note = shorter, [Row("--verbose has the whole explanation.", group=len(shorter) - 1)]
+        rows = _list_rows(trace, shown, verbose=False)
+    return rows + note
+
+
+def _count_lines(rows: Sequence[Row]) -> int:
+    """Count the lines of a terminal, which indents the continuations of a row."""
+    count = 0
+    for text in (row.text for row in rows):
+        width = max(WIDTH - 2 - (len(text) - len(text.lstrip())), WIDTH // 2)
+        count += 1 if len(text) <= WIDTH else len(wrap(text.lstrip(), width, break_on_hyphens=False))
+    return count
+
+
+def _shorten_explanations(trace: Trace, explanations: list[Explanation]) -> list[Explanation] | None:
+    """Leave out the least important part; return None if nothing can go."""
+    others = explanations[:-1]
+    if others and trace.wrong_delivery is None:  # a further stuck message
+        return others
+    for shorten_one in (_drop_callers, _drop_chain_line, _drop_field, _drop_values, _drop_section, _drop_condition):
+        for index, one in reversed([*enumerate(explanations)]):
+            if shorter := shorten_one(one):
+                return [*explanations[:index], shorter, *explanations[index + 1 :]]
+    return None
+
+
+def _drop_callers(one: Explanation) -> Explanation | None:
+    """Leave only the innermost caller of each writer."""
+    chain = tuple(
+        section._replace(lines=tuple(line._replace(callers=line.callers[:1]) for line in section.lines))
+        for section in one.chain
+    )
+    return None if chain == one.chain else one._replace(chain=chain)
+
+
+def _drop_chain_line(one: Explanation) -> Explanation | None:
+    """Leave out the earliest line of the longest section, if that has several."""
+    sizes = [[line for line in section.lines if not _is_initial_writer(line)] for section in one.chain]
+    index = max(range(len(sizes)), key=lambda index: (len(sizes[index]), -index), default=None)
+    if index is None or len(sizes[index]) <= 1:
+        return None
+    section = one.chain[index]
+    lines = tuple(line for line in section.lines if line is not sizes[index][-1])
+    shorter = ChainSection(section.title, lines, section.omitted and section.omitted + 1)
+    return one._replace(chain=(*one.chain[:index], shorter, *one.chain[index + 1 :]))
+
+
+def _drop_field(one: Explanation) -> Explanation | None:
+    if one.state:
+        return one._replace(state=one.state[:-1])
+    return one._replace(buffer=one.buffer[:-1]) if one.buffer else None
+
+
+def _drop_values(one: Explanation) -> Explanation | None:
+    """Leave one row of values under each test."""
+    conditions = tuple(test._replace(values=test.values[:1]) for test in one.conditions)
+    return None if conditions == one.conditions else one._replace(conditions=conditions)
+
+
+def _drop_section(one: Explanation) -> Explanation | None:
+    return one._replace(chain=one.chain[:-1]) if one.chain else None
+
+
+def _drop_condition(one: Explanation) -> Explanation | None:
+    return one._replace(conditions=one.conditions[:-1]) if len(one.conditions) > 1 else None
+
+
+def _list_rows(trace: Trace, explanations: Sequence[Explanation], verbose: bool) -> list[Row]:
+    """Return the rows of all that the explanations have. A line of the source is quoted only the first time."""
     rows: list[Row] = []
     listed: set[int] = set()  # the processes whose final states have been shown
     quoted: set[SourceLine] = set()
@@ -164,6 +265,7 @@ def explanation_rows(trace: Trace, explanations: Sequence[Explanation], verbose:
             own += [Row(one.table.title), *(Row(text, cells=cells) for text, cells in align_table(one.table.rows))]
         for section in one.chain if is_whole or one.is_dropped else ():
             own += _section_rows(trace, section, quoted, verbose)
+        own += _cure_rows(trace, one.cures)
         own += map(Row, one.remarks if is_whole else ())
         if is_whole and one.process not in listed and (verbose or not (one.conditions or one.is_dropped)):
             own += map(Row, _final_state_lines(trace, one))
@@ -179,6 +281,16 @@ def _test_rows(explanation: Explanation) -> list[Row]:
     lines = ["", explanation.sentence, *(f"  {row}" for row in explanation.values)]
     lines += [Phrase("  ", name_line(file, line), ": ", quote_code(text)) for file, line, text in explanation.lines]
     return [Row(line, explanation.tested) for line in [*lines, *_condition_lines(explanation.conditions)]]
+
+
+def _cure_rows(trace: Trace, cures: Sequence[ChainLine]) -> list[Row]:
+    rows = [Row(CURES_TITLE)] if cures else []
+    for index, cure in enumerate(cures):
+        when = Phrase(", in ", name_step(cure.step), f" at {trace.names.place(cure.process)}")
+        quoted = Phrase(name_line(cure.file, cure.line), ": ", quote_code(cure.text), f" {cure.value}")
+        alternative = ", or if" if index + 1 < len(cures) else ""
+        rows.append(Row(Phrase("  ", quoted, when if cure.value.endswith(ONCE) else "", alternative), cure.step))
+    return rows
 
 
 def _final_state_lines(trace: Trace, explanation: Explanation) -> list[str]:
@@ -197,6 +309,17 @@ def _explain_property(trace: Trace, reason: Reason) -> Explanation:
     if table := build_state_table(trace, reason):
         writers = (ChainSection("These lines wrote them:", table.writers),) if table.writers else ()
         return found._replace(tested=reason.step, table=table, chain=writers)
+    return found._replace(tested=reason.step, chain=_list_sections(trace, reason))
+
+
+def _explain_blocked_send(trace: Trace, reason: Reason) -> Explanation:
+    if [one.outcome for one in reason.conditions] == [ENDS]:
+        cause = "send returns None, which refuses the message:"
+    else:
+        end = UNDECIDED if reason.is_undecided else " here:" if reason.conditions else "."
+        cause = f"in the final state, send refuses{end}"
+    sentence = f"Why {trace.names.process(reason.process)} cannot send: {cause}"
+    found = Explanation(reason.message, reason.process, sentence, reason.conditions, (*_list_caveats(trace, reason),))
     return found._replace(tested=reason.step, chain=_list_sections(trace, reason))
 
 
@@ -219,7 +342,7 @@ def _explain_delivery(trace: Trace, delivery: Delivery, reason: Reason | None) -
         )
         old = [Explanation(message, process, sentence, step=loss.step, values=loss.values, lines=loss.lines)]
         return old + _explain_delivery(replace(trace, lost_dependency=None), delivery, reason)
-    remarks = [_describe_loss(loss)] if loss else []
+    remarks = [_describe_loss(trace, loss)] if loss else []
     loss_step = loss.step if loss else None
     if not (reason and reason.method):  # with no record of the call, the remarks are the sentence
         if reason:
@@ -227,16 +350,27 @@ def _explain_delivery(trace: Trace, delivery: Delivery, reason: Reason | None) -
         sentence = Phrase(*[part for remark in remarks for part in (" ", remark)][1:])
         return [Explanation(message, process, sentence, step=loss_step)] if remarks else []
     deed = f"let it through after {_name_tests(reason)}:" if reason.conditions else "delivered it."
+    deed = f"delivered it{UNDECIDED}" if reason.is_undecided else deed
     question = f"Why {trace.names.message(message)} is delivered at {trace.names.place(process)}: "
     sentence = Phrase(question, "in ", name_step(reason.step), f", {reason.method} {deed}")
     found = Explanation(message, process, sentence, reason.conditions, (*remarks, *_list_caveats(trace, reason)))
     return [found._replace(step=loss_step, tested=reason.step, chain=_list_sections(trace, reason))]
 
 
-def _describe_loss(loss: LostDependency) -> str:
+def _describe_loss(trace: Trace, loss: LostDependency) -> str:
+    observation = loss.observation
+    if trace.names.processes:  # a lesson names its processes only after the experiments
+
+        def name(found: re.Match[str]) -> str:
+            return ", ".join(trace.names.process(int(number)) for number in found[1].split(","))
+
+        numbers = f"[1-{min(len(trace.names.processes), 9)}]"
+        observation = re.sub(
+            rf"(?:process |(?<=gone to )|(?<=only to ))({numbers}(?:,{numbers})*)\b", name, observation
+        )
     is_of_state = loss.kind in ("forgotten", "unprotected") and loss.values
     changes = Phrase(" In ", name_step(loss.step), ", ", "; ".join(loss.values[:MAX_CHANGES]))
-    return Phrase(loss.observation, ".", changes if is_of_state else "")
+    return Phrase(observation, ".", changes if is_of_state else "")
 
 
 def _list_sections(trace: Trace, reason: Reason) -> tuple[ChainSection, ...]:
@@ -245,7 +379,9 @@ def _list_sections(trace: Trace, reason: Reason) -> tuple[ChainSection, ...]:
     for (role, step, process), group in groupby(reason.chain, _identify_section):
         lines = tuple(group)
         read = "may have read" if reason.unrecorded or any(line.is_uncertain for line in lines) else "read"
-        if role == "test":
+        if role == "operand":
+            title = "The operands were computed here:"
+        elif role == "test":
             title = f"{_name_tests(reason).capitalize()} {read} these parts of the state:"
         elif role == "computation":
             who = trace.names.process(process)
@@ -258,7 +394,7 @@ def _list_sections(trace: Trace, reason: Reason) -> tuple[ChainSection, ...]:
     if reason.changes:
         retest = "" if reason.is_retested or reason.unrecorded else ", which has not run since"
         title = Phrase("The state changed after this test of ", name_step(reason.step), f"{retest}:")
-        position = 1 if reason.chain and reason.chain[0].role == "test" else 0
+        position = sum(section.lines[0].role in ("operand", "test") for section in sections)
         changes = tuple(line._replace(role="change") for line in reason.changes)
         sections.insert(position, ChainSection(title if reason.conditions else "The state changed:", changes))
     if reason.drop:
@@ -274,15 +410,31 @@ def _identify_section(line: ChainLine) -> tuple[str, int, int]:
 def _section_rows(trace: Trace, section: ChainSection, quoted: set[SourceLine], verbose: bool) -> list[Row]:
     """Return the title and the lines of a section. `quoted` has the lines of the source that the reader has seen."""
     initial = [] if verbose else list(filter(_is_initial_writer, section.lines))
-    written = [line for line in section.lines if line not in initial]
-    shown = written if verbose else list(_abridge_unchanged(written))[:MAX_SECTION_LINES]
     rows = [Row(section.title)]
-    rows += [Row(text, line.step) for line in shown for text in _describe_chain_line(trace, line, quoted)]
-    if len(shown) < len(written):
-        rows.append(Row(f"  and {len(written) - len(shown)} more, which --verbose lists"))
+    for line in (line for line in section.lines if line not in initial):
+        rows += [Row(text, line.step) for text in _describe_chain_line(trace, line, quoted)]
+    if section.omitted:
+        rows.append(Row(f"  and {section.omitted} more, which --verbose lists"))
     if initial:
         rows.append(Row(f"  {', '.join(_abridge_parts(initial, MAX_INITIAL_LENGTH))}, not written since the start"))
     return rows
+
+
+def _abridge_section(explanation: Explanation, section: ChainSection) -> ChainSection:
+    """Keep the latest lines. Of the many parts that one line wrote, keep the one with the message, or the latest."""
+    initial = list(filter(_is_initial_writer, section.lines))
+    written = [line for line in section.lines if line not in initial]
+    name = re.compile(rf"(?<![\w.]){re.escape(format_message_id(explanation.message))}(?!\d)")
+    by_place: dict[object, list[ChainLine]] = {}
+    for line in _abridge_unchanged(written):
+        by_place.setdefault((line.process, line.file, line.line), []).append(line)
+    kept: list[ChainLine] = []
+    for alike in by_place.values():
+        own = [line for line in alike if any(map(name.search, line.parts))]
+        kept += alike if len(alike) <= MAX_LIKE_WRITERS else (own or alike)[:1]
+    kept = [line for line in _abridge_unchanged(written) if line in kept][:MAX_SECTION_LINES]
+    shown = [line._replace(parts=_abridge_parts([line], MAX_PARTS_LENGTH)) for line in kept]
+    return ChainSection(section.title, (*shown, *initial), len(written) - len(shown))
 
 
 def _abridge_unchanged(lines: Sequence[ChainLine]) -> Iterator[ChainLine]:
@@ -395,12 +547,14 @@ def _describe_wait(trace: Trace, reason: Reason | None, is_refused: bool, is_buf
         return f"the {who} {'refuses it' if is_refused else 'has not delivered it'}. {excuse}"
     if reason.kind == "refused":
         what = "it" if is_refused else "a control message"
-        return f"in the final state, {reason.method} refuses {what}{' here:' if reason.conditions else '.'}"
+        end = UNDECIDED if reason.is_undecided else " here:" if reason.conditions else "."
+        return f"in the final state, {reason.method} refuses {what}{end}"
     is_final = reason.method == "internal" and reason.step == trace.violated_after
     when = "in the final state" if is_final else Phrase("in ", name_step(reason.step))
     verb = "transmit" if reason.process == reason.message[0] and reason.method == "send" else "deliver"
     deed = "held it back" if is_buffered else f"did not {verb} it"
-    return Phrase(when, f", {reason.method} {deed}", f" after {_name_tests(reason)}:" if reason.conditions else ".")
+    end = UNDECIDED if reason.is_undecided else f" after {_name_tests(reason)}:" if reason.conditions else "."
+    return Phrase(when, f", {reason.method} {deed}{end}")
 
 
 def _name_tests(reason: Reason) -> str:

@@ -1,45 +1,58 @@
 """Finds out why a message of a counterexample is stuck, or was delivered too early, in terms of the model's source.
 
-The search records nothing of that. Instead, `run_log` repeats the calls of the finished run, `deciding_tests` picks the
-tests that decided about the message, and `chain` goes back from these to the lines that gave them their values.
+The search records nothing of that. Instead, `run_log` repeats the calls of the finished run, `deciding_tests` finds the
+tests that decided about the message, and `chain` goes back from these to the lines that gave them their values. `cures`
+adds the changes with which the run goes well.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import takewhile
 
-from precede.models import Message, Packet
+from precede.models import Message, Packet, Step
 from ..causal_past import MessageId, id_of
+from ..model_calls.snapshots import STATE_METHODS
 from ..properties import UserProperty
+from ..property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY, SEND_PROGRESS
+from ..property_records.meanings import RefusedSend
 from ..semantics import Run, StepTaken
+from ..semantics.violations import refused_sends
 from ..trace.data import Delivery, Trace
 from ..trace.explanation_data import (
+    MAX_CHAIN_LINES,
     MAX_CHAIN_PARTS,
     MAX_LOSS_ROWS,
     MAX_REASONS,
     TAKES,
     ChainLine,
     Condition,
+    Listing,
     Reason,
     SourceLine,
 )
 from ..trace.lifetimes import find_stuck_messages, is_in_no_field
-from ..trace.values import encode, format_fields, holds_message, shorten
-from .chain import depends_on, describe_link, find_chain, find_header, quote_statement, slice_tests
+from ..trace.values import encode, holds_message, shorten
+from .causes import explain_return
+from .chain import depends_on, describe_link, find_chain, find_header, find_operand_lines, quote_statement, slice_tests
 from .condition_text import describe_conditions, list_tested
-from .deciding_tests import find_admission, find_last_test, find_passing_over, find_refusal, find_skipped_scan
+from .cures import find_cures
+from .deciding_tests import Measure, count_deliveries, find_deciding_tests, list_looks, list_tests
 from .dropped_messages import StateChange, carries_on, find_drop, list_messages
 from .evaluations import DECISIONS, Evaluation
 from .false_property import explain_property
-from .listing import build_listing, list_assigned
+from .listing import build_listing, build_listing_of, list_assigned
 from .lost_dependency import find_lost_dependency
 from .parts import Path, format_part, name_part, parts_of
-from .release import find_release, list_transmissions
+from .release import find_taking, list_transmissions
 from .run_log import Call, RunLog, has_internal_steps
 from .value_text import MAX_VALUE_LENGTH, shorten_pair
 
 MAX_CHANGES, MAX_CHANGE_LENGTH = 2, 60
+MAX_LISTED_STEPS = 12
+CURABLE = (CAUSAL_ORDER.name, INTEGRITY.name, DELIVERY.name, SEND_PROGRESS.name)
+"""The properties that a run meets if it delivers everything in order, and blocks no sender."""
 
 
 def add_explanations(trace: Trace, start: Run, steps: Sequence[StepTaken], item: UserProperty | None = None) -> Trace:
@@ -48,12 +61,16 @@ def add_explanations(trace: Trace, start: Run, steps: Sequence[StepTaken], item:
     A message about which the model's source tells nothing gets no reason, unless some of that source is unrecorded.
     `item` is the user's property that the run violates, if any.
     """
-    run = RunLog(start, steps[: trace.violated_after])
+    run = RunLog(start, steps[: trace.violated_after], explained=trace.violation and trace.violation.message)
     finder = _ReasonFinder(run)
     delivery = trace.wrong_delivery
+    blocked = _find_blocked_send(trace, start, run.steps)
     if delivery is not None:
         kind = "admitted"
-        found = {delivery: finder.explain_delivery(*delivery)}
+        found = {delivery: finder.explain_delivery(*delivery, trace.violation and trace.violation.before)}
+    elif blocked is not None:
+        kind, of_send = "blocked", finder.explain_blocked_send(blocked)
+        found = {(of_send.message, of_send.process): of_send} if of_send else {}
     else:
         kind = "untested"
         stuck = find_stuck_messages(trace)
@@ -72,6 +89,8 @@ def add_explanations(trace: Trace, start: Run, steps: Sequence[StepTaken], item:
     loss = find_lost_dependency(trace, start, run.steps, with_headers=has_read_header or not is_all_recorded)
     if delivery and reasons and (release := finder.explain_release(reasons[0])):
         reasons += (release._replace(unrecorded=unrecorded),)
+    if reasons and trace.violation and trace.violation.property in CURABLE:
+        reasons = (reasons[0]._replace(cures=find_cures(start, run, reasons[0], blocked)), *reasons[1:])
     if item and (of_property := explain_property(item, start, run)):
         reasons = (of_property,)
     if loss and reasons:
@@ -79,7 +98,27 @@ def add_explanations(trace: Trace, start: Run, steps: Sequence[StepTaken], item:
         loss = loss._replace(lines=tuple(reversed(lines[:MAX_LOSS_ROWS])))
     # The reasons end at the violation, but the listing also covers the steps after it.
     whole = run if len(run.steps) == len(steps) else RunLog(start, steps)
-    return replace(trace, reasons=reasons, lost_dependency=loss, listing=build_listing(whole, trace.first_index))
+    listing = build_listing(whole, trace.first_index) or _list_named_steps(run, reasons)
+    return replace(trace, reasons=reasons, lost_dependency=loss, listing=listing)
+
+
+def _list_named_steps(run: RunLog, reasons: Sequence[Reason]) -> Listing | None:
+    """Return the listing of the steps that the reasons name, for a run that is too long for a whole one."""
+    lines = (line for one in reasons[:1] for line in (*one.drop, *one.cures, *one.changes, *one.chain))
+    steps = [*dict.fromkeys([*(one.step for one in reasons), *(line.step for line in lines)])][:MAX_LISTED_STEPS]
+    calls = [call for call in run.calls if call.log.step in steps and (call.after is not None or call.refused)]
+    return build_listing_of([run.list_again(call) for call in calls]) if calls else None
+
+
+def _find_blocked_send(trace: Trace, start: Run, steps: Sequence[StepTaken]) -> RefusedSend | None:
+    """Return the send that is refused where a run violates SendProgress."""
+    if trace.violation is None or trace.violation.property != SEND_PROGRESS.name:
+        return None
+    end = start.branch()
+    with start.calls.marks_apart():
+        for step in steps:
+            end.take(step.event)
+        return next((send for send in refused_sends(end) if trace.violation.process in (None, send.process)), None)
 
 
 class _ReasonFinder:
@@ -88,14 +127,34 @@ class _ReasonFinder:
     def __init__(self, run: RunLog) -> None:
         self.run = run
 
-    def explain_delivery(self, message: MessageId, process: int) -> Reason | None:
+    def explain_delivery(self, message: MessageId, process: int, overtaken: MessageId | None) -> Reason | None:
         """Return the tests that let a message through in the last step."""
         call = next(iter(self.run.calls_at(process)), None)
         own_id = self._id_in_model(message)
         if call is None or call.log.step != len(self.run.steps):  # the last step could not be repeated
             return None
-        tests = find_admission(call.log, own_id, is_received=_message_of(call) == own_id)
-        return self._build_reason("admitted", message, call, tests)
+        first = overtaken and self._id_in_model(overtaken)
+
+        def spares(steps: Sequence[Step]) -> int:
+            """Rate a call lower for each time that it delivers the message, unless the overtaken one precedes it."""
+            orders = ([*map(id_of, step.delivered)] for step in steps)
+            return -sum((order[: order.index(first)] if first in order else order).count(own_id) for order in orders)
+
+        return self._explain_call("admitted", message, call, spares)
+
+    def explain_blocked_send(self, send: RefusedSend) -> Reason | None:
+        """Return the tests by which `send` refuses the next message in the last state."""
+        call = self.run.offer_send(send.process, send.dests)
+        return call and self._explain_call("blocked", id_of(call.input), call, len)
+
+    def _explain_call(self, kind: str, message: MessageId, call: Call, measure: Measure) -> Reason:
+        """Return the deciding tests of a call; if there are none, its last test, or else the line that refuses."""
+        own_id = self._id_in_model(message)
+        if found := find_deciding_tests(self.run, [call], own_id, measure):
+            return self._build_reason(kind, message, *found)
+        if last := (list_looks(call.log, own_id) or list_tests(call.log))[-1:]:
+            return self._build_reason(kind, message, call, last)._replace(is_undecided=True)
+        return self._build_reason(kind, message, call, explain_return(call.log) if call.after is None else [])
 
     def explain_release(self, admission: Reason) -> Reason | None:
         """Return how a message that was delivered wrongly left its sender or a relay, if it had waited there.
@@ -105,13 +164,13 @@ class _ReasonFinder:
         message, own_id = admission.message, self._id_in_model(admission.message)
         calls = list(list_transmissions(self.run, message, admission.process))
         waited = [call for call in calls if _message_of(call) != own_id]
-        for call in waited[-1:] if waited or admission.conditions else calls[:1]:
-            tests, source = find_release(call.log, own_id)
-            reason = self._build_reason("released", message, call, tests)
-            if source and waited:
+        for call in waited[-1:] if waited or (admission.conditions and not admission.is_undecided) else calls[:1]:
+            found = find_deciding_tests(self.run, [call], own_id, lambda steps: -_count_packets(steps, own_id))
+            reason = self._build_reason("released", message, call, found[1] if found else [])
+            if waited and (source := find_taking(call.log, own_id)):
                 taking = Condition(*quote_statement(source), TAKES, (), 0, source.locate())
                 return reason._replace(conditions=(*reason.conditions, taking))
-            if tests:
+            if found:
                 return reason
         return None
 
@@ -124,38 +183,45 @@ class _ReasonFinder:
         offered = copies or [transit for transit in refused if transit.message is None]
         lacks_test = reason is None or reason.kind == "untested"
         if offered and lacks_test and (call := self.run.offer(process, offered[0])):
-            return self._build_reason("refused", message, call, find_refusal(call.log))
+            own_id = self._id_in_model(message)
+            return self._explain_call("refused", message, call, lambda steps: _rate_receipt(steps, own_id))
         return reason
 
     def _explain_buffering(self, message: MessageId, process: int) -> Reason | None:
-        """Return why a message stays in the buffer of a process: the tests of the latest call that passed it over.
+        """Return why a message stays in the buffer of a process, or was dropped there; None if no call tells.
 
-        The calls are examined backwards, from `internal` in the last state to the call that brought the message.
-        Returns None if none of them explains the wait.
+        The calls are examined backwards, from the drop or the last state, until one has tested or brought the message.
         """
-        own_id = self._id_in_model(message)
-        calls = self.run.calls_at(process)
-        if has_internal_steps(self.run.model) and (idle := self.run.offer(process, None)):
+        own_id, drop = self._id_in_model(message), self._find_drop(message, process)
+        calls = [call for call in self.run.calls_at(process) if not drop or call.log.step <= drop[0].step]
+        if not drop and has_internal_steps(self.run.model) and (idle := self.run.offer(process, None)):
             calls.insert(0, idle)
-        for call in calls:
-            state = encode(call.before if call.after is None else call.after)
-            buffers = {name.rpartition(".")[2] for name, _ in format_fields(state, lambda x: holds_message(x, own_id))}
-            if tests := find_passing_over(call.log, own_id):
-                return self._add_sequel(self._build_reason("passed over", message, call, tests), call, tests)
-            if tests := find_skipped_scan(call.log, buffers):
-                reason = self._build_reason("passed over", message, call, tests, is_examined=False)
-                return self._add_sequel(reason, call, tests)
-            # This call has brought the message, so no earlier one can have tested it.
-            if _message_of(call) == own_id and not holds_message(encode(call.before), own_id):
-                tests = find_last_test(call.log)
-                reason = self._build_reason("untested", message, call, tests, is_examined=False)
-                return self._add_sequel(reason, call, tests)
-        return None
+        calls = [call for call in calls if call.method not in STATE_METHODS]
+        last = next((call for call in calls if drop or list_looks(call.log, own_id) or _brings(call, own_id)), None)
+        is_receiver = process != message[0] and any(
+            step.message and id_of(step.message) == message and process in step.message.dests for step in self.run.steps
+        )
+
+        def advances(steps: Sequence[Step]) -> int:
+            is_kept = bool(drop) and any(own_id in list_messages(step.state, with_sets=False) for step in steps)
+            is_passed_on = not is_receiver and _count_packets(steps, own_id) > 0
+            return max(count_deliveries(steps)[own_id], is_kept) + is_passed_on
+
+        examined = list(takewhile(lambda call: call is not last, calls)) + ([last] if last else [])
+        if found := find_deciding_tests(self.run, examined, own_id, advances):
+            call, tests = found
+            reason = self._build_reason("passed over", message, call, tests)
+        elif last:
+            call, own_tests = last, list_looks(last.log, own_id)
+            tests = (own_tests or list_tests(call.log))[-1:]
+            reason = self._build_reason("passed over" if own_tests else "untested", message, call, tests)
+        else:
+            return None
+        return self._add_sequel(reason._replace(drop=drop, is_undecided=bool(tests) and not found), call, tests)
 
     def _add_sequel(self, reason: Reason, call: Call, tests: Sequence[Evaluation]) -> Reason:
         """Return the reason for a buffered message, with what its process has done since the tests."""
         message = reason.message
-        reason = reason._replace(drop=self._find_drop(message, reason.process))
         if call.after is None:  # the call ran in the final state, so nothing has happened since
             return reason
         calls = [later for later in self.run.calls if later.log.process == reason.process]
@@ -196,21 +262,27 @@ class _ReasonFinder:
             changes.append(StateChange(call.log.step, process, call.method, inputs, call.before, call.after, sent))
         return changes
 
-    def _build_reason(
-        self, kind: str, message: MessageId, call: Call, tests: Sequence[Evaluation], is_examined: bool = True
-    ) -> Reason:
-        """Describe the tests, and add their writer chain. `is_examined`: they are tests of the message itself."""
+    def _build_reason(self, kind: str, message: MessageId, call: Call, tests: Sequence[Evaluation]) -> Reason:
+        """Describe the tests, and add their writer chain."""
         own_id, tested = self._id_in_model(message), list_tested(tests)
         arrivals = (earlier for earlier in self.run.calls_at(call.log.process) if _message_of(earlier) == own_id)
         arrival = call if call.refused else next(arrivals, call)
         reads = slice_tests(self.run, call, tested)
-        if is_examined and (call.refused or _message_of(arrival) == own_id):
+        if kind not in ("untested", "blocked") and (call.refused or _message_of(arrival) == own_id):
             # The slice ends at a buffer that holds the header. And a loop over an empty header makes no test at all.
             loops = (one for one in call.log.evaluations if one.site.role == "iterable" and not one.iterable)
             users = [*tested, *filter(self.run.flow.is_empty, loops)]
             headers = find_header(self.run, arrival.input)
-            reads.headers[:0] = [header for header in headers if depends_on(self.run, users, header)]
-        conditions, chain = describe_conditions(tests), find_chain(self.run, reads)
+            # No value is followed through a step that was not repeated. A test of the message's entry then counts.
+            has_gap = self.run.last_gap > arrival.log.step
+            is_read = has_gap and any(test.subject and test.subject.message == own_id for test in tested)
+            reads.headers[:0] = [header for header in headers if is_read or depends_on(self.run, users, header)]
+        conditions, writers = describe_conditions(tests), find_chain(self.run, reads)
+        written = {(line.step, line.file, line.line) for line in writers}
+        operands = [
+            one for one in find_operand_lines(self.run, tested) if (one.step, one.file, one.line) not in written
+        ]
+        chain = (*operands, *writers)[:MAX_CHAIN_LINES]
         return Reason(kind, message, call.log.process, call.log.step, call.method, conditions, chain=chain)
 
     def _find_changes(
@@ -266,6 +338,21 @@ def _message_of(call: Call) -> MessageId | None:
     """Return the message that a call sends or receives."""
     message = call.input.message if isinstance(call.input, Packet) else call.input
     return id_of(message) if isinstance(message, Message) else None
+
+
+def _brings(call: Call, message: MessageId) -> bool:
+    """Return whether a call has brought a message to its process, so that no earlier one can have tested it."""
+    return _message_of(call) == message and not holds_message(encode(call.before), message)
+
+
+def _count_packets(steps: Sequence[Step], message: MessageId) -> int:
+    """Count the packets and signals with a message."""
+    return sum(message in list_messages(packet) for step in steps for packet in step.packets)
+
+
+def _rate_receipt(steps: Sequence[Step], message: MessageId) -> int:
+    """Return 0 for a refusal, 2 for a delivery of the message, and 1 for any other step."""
+    return bool(steps) + (message in count_deliveries(steps))
 
 
 def _holds(state: object, path: Path, message: MessageId) -> bool:

@@ -1,4 +1,4 @@
-"""Finds out how a call of a model came to transmit a message: the tests on the way, and the line that took it.
+"""Finds out how a call of a model came to transmit a message: which call that was, and which line took it.
 
 An algorithm may keep the order at the sender, by holding messages back there. Its receiver then has nothing to test.
 """
@@ -11,8 +11,7 @@ from precede.models import Packet
 from ..causal_past import MessageId, id_of
 from ..result import ReceiveEvent
 from .buffer_entries import find_entry, list_items
-from .causes import called_name, is_constant, without_not
-from .deciding_tests import find_controlling_tests, find_selecting_tests
+from .causes import called_name
 from .evaluations import Evaluation, Log
 from .run_log import Call, RunLog
 
@@ -35,26 +34,15 @@ def list_transmissions(run: RunLog, message: MessageId, process: int) -> Iterato
         steps = list(run.steps[: sent + 1])
 
 
-def find_release(log: Log, message: MessageId) -> tuple[list[Evaluation], Evaluation | None]:
-    """Return the tests that a call passed before it transmitted a message, and the expression that took the message.
-
-    The latter is None if the call has handled no packet of it.
-    """
+def find_taking(log: Log, message: MessageId) -> Evaluation | None:
+    """Return the expression that took a message for transmission; None if the call has handled no packet of it."""
     handled = [one for one in log.evaluations if isinstance(one.value, Packet) and id_of(one.value.message) == message]
     built = [one for one in handled if called_name(one) == type(one.value).__name__]
     # An earlier call may have built the packets of a multicast, and stored them together.
     filled = (one for one in log.evaluations if one.truth and not one.callee)
     batches = (one for one in filled if set(map(find_entry, list_items(one.value))) == {message})
     packet = next(reversed(built or handled), None) or next(batches, None)
-    if packet is None:
-        return [], None
-    source = _find_source(packet, message)
-    tests = [*find_controlling_tests(log, source), *find_controlling_tests(log, packet)]
-    tests += find_selecting_tests(log, message, packet)
-    # A loop repeats a test. Only its last pass has let the message go.
-    latest = {test.site: test for test in sorted(tests, key=lambda test: test.time)}
-    informative = (test for test in latest.values() if not is_constant(without_not(test)))
-    return sorted(informative, key=lambda test: test.time), source
+    return packet and _find_source(packet, message)
 
 
 def _find_source(value: Evaluation, message: MessageId) -> Evaluation:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence, Set
+from functools import cached_property
 from math import inf
 from typing import Any, NamedTuple
 
@@ -15,7 +16,7 @@ from ..causal_past import MessageId, id_of
 from ..model_calls.snapshots import STATE_METHODS
 from ..property_functions import ALL_STATES
 from ..protocols import OptionalStep, is_crash_notice
-from ..result import JointEvent
+from ..result import JointEvent, SendEvent
 from ..semantics import Run, StepTaken, Transit
 from ..trace.values import encode, is_same_value
 from .assignments import Link
@@ -23,6 +24,7 @@ from .data_flow import DataFlow
 from .evaluations import Log
 from .long_calls import record_lines
 from .probed_calls import Outcome, ProbedModel
+from .value_text import format_object
 
 MAX_STEPS, MAX_EVALUATIONS = 200, 30_000
 """Probes make a call far slower, so of a longer run only the last steps are repeated."""
@@ -48,15 +50,23 @@ class Call(NamedTuple):
     packets: tuple[tuple[int, Packet | Signal], ...] = ()
     refused: int | None = None
 
+    @property
+    def arguments(self) -> tuple[Any, ...]:
+        """The arguments of any method but `start`."""
+        return (self.before,) if self.input is None else (self.before, self.input)
+
 
 class RunLog:
     """The repeated `calls` of the run from `start` through `steps`. `last_gap` is the last step that lacks one, or -1.
 
     No values are followed through a joint step or a very long call. Those are in `listed_calls`, and `is_listed` says
-    that each call is in one of the two lists. The steps before `first_step` are not repeated.
+    that each call is in one of the two lists. The steps before `first_step` are not repeated. Those that handle
+    the `explained` message are repeated however long the run is.
     """
 
-    def __init__(self, start: Run, steps: Sequence[StepTaken], first_step: int = 0) -> None:
+    def __init__(
+        self, start: Run, steps: Sequence[StepTaken], first_step: int = 0, explained: MessageId | None = None
+    ) -> None:
         self.model = start.calls.model
         self.steps = steps
         self.flow = DataFlow()
@@ -66,10 +76,12 @@ class RunLog:
         self.unrecorded: dict[str, None] = {}
         """The code of the model that ran without probes in any call, in order."""
         self._first_step = first_step
+        handling = [n for n, step in enumerate(steps, 1) if step.message and id_of(step.message) == explained]
+        self._handling = handling[:LAST_STEPS]
         self._recorded = 0
         """How many expressions the steps have recorded."""
         self._start = start
-        self._probed = ProbedModel(self.model, self.flow.assignments)
+        self.probed = ProbedModel(self.model, self.flow.assignments)
         self._states: dict[int, tuple[State, Set[Link]]] = {}
         """The state of each process, or its last one before a crash, with its origins."""
         self._packets: dict[int, Packet | Signal] = {}
@@ -83,6 +95,11 @@ class RunLog:
             self._repeat_step(number, step)
             self._real_states |= step.states
 
+    @cached_property
+    def state_size(self) -> int:
+        """An estimate of the work to copy a state, in evaluated expressions."""
+        return max(len(format_object(state)) for state, _ in self._states.values())
+
     def calls_at(self, process: int) -> list[Call]:
         """Return the calls that gave a process its steps, the last one first."""
         return [call for call in reversed(self.calls) if call.log.process == process and call.after is not None]
@@ -92,14 +109,24 @@ class RunLog:
 
         If `transit` is None, call `internal` instead. Returns None if the call gives a step or cannot be recorded.
         """
-        state, self.flow.state_origins = self._states[process]
         method, inputs = self._receipt(transit) if transit else ("internal", ())
+        return self._offer(process, method, inputs, transit and transit.number)
+
+    def offer_send(self, process: int, dests: frozenset[int]) -> Call | None:
+        """Do as `offer` does, with the next message of a process."""
+        sent = sum(isinstance(step.event, SendEvent) and step.event.process == process for step in self.steps)
+        earlier = self._restarted[process]
+        message = self._start.calls.build_message(process, sent + 1 - earlier, dests, earlier)
+        return self._offer(process, "send", (message,), None)
+
+    def _offer(self, process: int, method: str, inputs: tuple[Any, ...], packet: int | None) -> Call | None:
+        state, self.flow.state_origins = self._states[process]
         log = Log(self.flow, len(self.steps), process, is_final=True)
-        outcomes = self._probed.call(method, (state, *inputs), log, lambda _: True)
+        outcomes = self.probed.call(method, (state, *inputs), log, lambda _: True)
         self.unrecorded |= dict.fromkeys(log.unrecorded)
         if outcomes != []:  # None is a failed call, and no refusal
             return None
-        log.refused = transit and transit.number
+        log.refused = packet
         self.calls.append(Call(log, method, state, next(iter(inputs), None), refused=log.refused))
         return self.calls[-1]
 
@@ -123,11 +150,22 @@ class RunLog:
         elif parameter in given:
             given[parameter] = state
         log.state_parameter = parameter
-        if self._probed.call_property(function, given, log) is not expected:
+        if self.probed.call_property(function, given, log) is not expected:
             return None
         self.unrecorded |= dict.fromkeys(log.unrecorded)
         self.calls.append(Call(log, "property", state, None))
         return self.calls[-1]
+
+    def list_again(self, call: Call) -> Call:
+        """Return a call with the values of its lines, which the record of a run with gaps leaves out."""
+        if call.log.lines.has_values or call.method == "start":
+            return call
+
+        def is_real(result: Any) -> bool:
+            return is_same_value(encode(result if call.method in STATE_METHODS else result.state), encode(call.after))
+
+        log, _ = record_lines(self.probed, call.method, call.arguments, call.log.step, call.log.process, is_real)
+        return call._replace(log=log)
 
     def find_repeated_packet(self, value: Any) -> Any:
         """Return the latest packet from the repeated calls that equals `value`; `value` itself if there is none.
@@ -182,7 +220,7 @@ class RunLog:
         self.last_gap, is_found = number, False
         if self._find_budget(number):
             log, is_found = record_lines(
-                self._probed, "joint", (before,), number, 1, lambda joint: is_same_value(encode(joint.states), expected)
+                self.probed, "joint", (before,), number, 1, lambda joint: is_same_value(encode(joint.states), expected)
             )
             if is_found:
                 self.listed_calls.append(Call(log, "joint", before, None, after))
@@ -191,6 +229,8 @@ class RunLog:
     def _find_budget(self, step: int) -> float:
         """Return how many expressions may be recorded in a step. Of a long or costly run, only the end is repeated."""
         left = len(self.steps) - step
+        if step in self._handling:
+            return inf if not left or len(self.steps) <= MAX_SHORT_RUN else MAX_EVALUATIONS
         if step < self._first_step or left >= MAX_STEPS:
             return 0
         if not left or len(self.steps) <= MAX_SHORT_RUN:
@@ -229,7 +269,7 @@ class RunLog:
             has_deliveries = method in STATE_METHODS or self._has_real_deliveries(found, step, process)
             return has_packets and has_deliveries and is_same_value(encode(found.state), encode(after))
 
-        outcomes = self._probed.call(method, arguments, log, is_real) if log.max_evaluations else None
+        outcomes = self.probed.call(method, arguments, log, is_real) if log.max_evaluations else None
         self._recorded += len(log.evaluations)
         self.unrecorded |= dict.fromkeys(log.unrecorded)
         if not (outcomes and is_real(outcomes[-1].result)):
@@ -237,7 +277,7 @@ class RunLog:
             self._states[process] = after, set()
             self.last_gap, is_found = step, False
             if len(log.evaluations) >= limit and self._wants_lines():  # too long for probes, but not for a listing
-                log, is_found = record_lines(self._probed, method, arguments, step, process, is_real)
+                log, is_found = record_lines(self.probed, method, arguments, step, process, is_real)
                 if is_found:
                     self.listed_calls.append(Call(log, method, before, None, after))
             elif log.max_evaluations and not log.unrecorded:  # it has failed, has differed, or was broken off

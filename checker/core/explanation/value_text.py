@@ -23,7 +23,7 @@ MAX_LISTED_LENGTH = 300
 """The length of a value in a sentence of the report, and in the listing of a step."""
 MAX_ITEMS = 1000
 """A loop that fills a larger collection would spend its time formatting it."""
-NAMED_CLASSES = frozenset({"list", "deque", EVERY_STRUCT})
+NAMED_CLASSES = frozenset({"list", "deque", "str", EVERY_STRUCT})
 MAX_CACHED_TEXTS, MAX_CACHED_PARTS = 500, 20_000
 LEAVES = (*SCALARS, bytes, Enum, type, FunctionType)
 MUTABLE_COLLECTIONS = (list, deque, set, dict)

@@ -227,23 +227,28 @@ class Snapshot:
 
 
 @contextmanager
-def isolate_caches(model: Model) -> Iterator[None]:
+def isolate_caches(model: Model) -> Iterator[Callable[[], None]]:
     """Keep values that the block passes to a model out of its later results, even if the model memoises functions.
 
-    Caches are keyed by `==`, so a stand-in for a number would otherwise be returned for the number itself.
+    Caches are keyed by `==`, so a stand-in for a number would otherwise be returned for the number itself. The
+    block gets a function that does the same between its own calls.
     """
     finder = _VariableFinder(model, enters_built_in=True)
     saved = [(variable, variable.read()) for variable in finder.variables]
-    for clear in finder.cache_clearers:
-        clear()
-    try:
-        yield
-    finally:
+
+    def reset() -> None:
         for clear in finder.cache_clearers:
             clear()
         for variable, value in saved:
             if not _is_equal(variable.live, value):
                 variable.write(value)
+
+    for clear in finder.cache_clearers:
+        clear()
+    try:
+        yield reset
+    finally:
+        reset()
 
 
 def find_variables(model: Model, root: object = None) -> dict[int, tuple[str, Any]]:

@@ -11,15 +11,20 @@ from ..causal_past import MessageId
 
 MAX_REASONS = 3
 """How many stuck messages are explained."""
-REASON_KINDS = ("refused", "passed over", "untested", "admitted", "released", "property")
+REASON_KINDS = ("refused", "passed over", "untested", "admitted", "released", "blocked", "property")
 TAKES = "takes it"
 """The outcome of the last condition of a reason of the kind "released", if the message had waited."""
+ENDS = "ends without `return`"
+"""The outcome of a condition that names a function whose last line is reached."""
 NO_MESSAGE = (0, 0)
 """The message of a reason of the kind "property"."""
 LOSS_KINDS = ("unrecorded", "forgotten", "unprotected", "unsent", "ignored", "unforwarded", "reordered", "released")
 MAX_LOSS_ROWS = 6
 """How many values, and how many lines, a `LostDependency` has at most."""
-CHAIN_ROLES = ("test", "computation", "header", "")
+CHAIN_ROLES = ("operand", "test", "computation", "header", "experiment", "")
+MAX_CURES = 2
+ONCE = "once"
+"""Ends the value of an experiment that changes only one execution of its line."""
 MAX_CHAIN_LINES, MAX_CHAIN_PARTS = 100, 9
 """The most lines of a chain, and the most parts and callers of one line."""
 MAX_OUTCOMES = 20
@@ -70,9 +75,11 @@ class ChainLine(NamedTuple):
 
     If it `is_final`, it ran after the last step, in a call that gave no further one. `role` says why it is quoted:
 
+    - "operand": it computed a variable that a deciding test read.
     - "test": it last wrote the `parts` of the state that a deciding test read, such as "clock[2] = 1".
     - "computation": it computed a header.
     - "header": it last wrote the `parts` of the state that this computation read.
+    - "experiment": the run goes well if it is changed as `value` says. `step` is the first one that this affects.
     - "": it is a later change of the state, or a line of a trace of 0.10.
 
     `callers` are the model's lines that called a writer, the innermost first. If it `is_uncertain`, some of the `parts`
@@ -98,7 +105,8 @@ class Reason(NamedTuple):
 
     `kind` says what these `conditions` are:
 
-    - "admitted": the tests that the message passed before its wrong delivery.
+    - "admitted": the tests that let the message through to its wrong delivery.
+    - "blocked": those by which `send` declines it in the last state.
     - "released": those before its sender or a relay transmitted it, and then the line that took it from a buffer there.
     - "refused": those by which the model declines to receive its packet, which stays in transit.
     - "passed over": the test after which the message last stayed in the model's own buffer.
@@ -109,7 +117,8 @@ class Reason(NamedTuple):
     that changed the state after the tests, both the latest first. `is_retested`: the first test has run again since.
     `unrecorded` names code of the model that ran without a record. If that hides the whole call, `method` is empty.
     `drop` has the line that left the message out of the state, if that has happened. `parameters` are those of a
-    property. Only traces up to 0.15 have `missed`.
+    property. If it `is_undecided`, no flip of a test has changed the outcome, and the conditions are only what was last
+    tested. `cures` are the experiments with which the run goes well. Only traces up to 0.15 have `missed`.
     """
 
     kind: str
@@ -126,6 +135,8 @@ class Reason(NamedTuple):
     unrecorded: tuple[str, ...] = ()
     drop: tuple[ChainLine, ...] = ()
     parameters: tuple[str, ...] = ()
+    is_undecided: bool = False
+    cures: tuple[ChainLine, ...] = ()
 
 
 class SourceLine(NamedTuple):

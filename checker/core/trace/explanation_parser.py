@@ -44,7 +44,8 @@ def parse_reasons(top: JsonFields, n: int, steps: int) -> tuple[Reason, ...]:
     reasons = []
     for one in top.objects("reasons", MAX_REASONS):
         kind = one.choice("kind", REASON_KINDS)
-        message, first_step = (NO_MESSAGE, 0) if kind == "property" else (one.message("message", n), 1)
+        message = NO_MESSAGE if kind == "property" else one.message("message", n)
+        first_step = 0 if kind in ("property", "blocked") else 1
         where = message, one.integer("process", 1, n), one.integer("step", first_step, steps)
         reason = Reason(
             kind,
@@ -57,6 +58,8 @@ def parse_reasons(top: JsonFields, n: int, steps: int) -> tuple[Reason, ...]:
             changes=_parse_chain(one, "changes", n, steps),
             drop=_parse_chain(one, "drop", n, steps),
             is_retested="is_retested" in one.names() and one.boolean("is_retested"),
+            is_undecided="is_undecided" in one.names() and one.boolean("is_undecided"),
+            cures=_parse_chain(one, "cures", n, steps),
             unrecorded=tuple(one.strings("unrecorded", MAX_CHAIN_PARTS)) if "unrecorded" in one.names() else (),
             parameters=tuple(one.strings("parameters", MAX_PARAMETERS)) if "parameters" in one.names() else (),
         )

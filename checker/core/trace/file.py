@@ -126,7 +126,7 @@ def _record_to_json(value: Any) -> Any:
         return {name: part for name, part in fields.items() if part or name not in Moment._field_defaults}
     if hasattr(value, "_fields"):
         fields = dict(zip(value._fields, map(_record_to_json, value), strict=True))
-        if_present = ("unrecorded", "is_uncertain", "drop", "execution", "parameters")
+        if_present = ("unrecorded", "is_uncertain", "drop", "execution", "parameters", "is_undecided", "cures")
         return {name: part for name, part in fields.items() if part or name not in if_present}
     return list(map(_record_to_json, value)) if isinstance(value, tuple) else value
 

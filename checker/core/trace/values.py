@@ -170,12 +170,22 @@ def format_named(value: Value) -> str:
             return f"{format_value(value['sender'])}.{format_value(value['number'])}"
         kind = printable(value[CLASS]) if _has_class(value) else ""
         named = list(value.items())[1 if kind else 0 :]  # without the class name, which comes first
+        if _is_marked_string(value):
+            return printable(repr(value["value"]))
         if kind and [name for name, _ in named] == ["value"]:
             return f"{kind}({format_named(value['value'])})"
         return f"{kind}({', '.join(f'{printable(name)}={format_named(part)}' for name, part in named)})"
     if text := _format_sequence(value, format_named):
         return text
+    if is_map(value):  # a key that is a name stands as that of a field does
+        keys = (k["value"] if _is_marked_string(k) and k["value"].isidentifier() else k for k, _ in value["map"])
+        value = {"map": [[key, part] for key, (_, part) in zip(keys, value["map"], strict=True)]}
     return _format_tagged(value, format_named) or format_value(value)
+
+
+def _is_marked_string(value: Value) -> bool:
+    """Return whether a string was encoded with its class, which tells it from the name of an enum's member."""
+    return _has_class(value) and value[CLASS] == "str" and isinstance(value.get("value"), str)
 
 
 def format_key(key: Value) -> str:

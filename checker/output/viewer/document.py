@@ -30,7 +30,7 @@ from typing import Any, NamedTuple, TypedDict
 from precede.checker.core.causal_past import format_message_id
 from precede.checker.core.departures import is_literal
 from precede.checker.core.explanation.like_steps import fold_steps
-from precede.checker.core.explanation.reason_text import add_listing, explain_messages
+from precede.checker.core.explanation.reason_text import Explanation, add_listing, explain_messages
 from precede.checker.core.properties import default_properties
 from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY, find_culprit
 from precede.checker.core.property_records.record import Culprit
@@ -143,10 +143,11 @@ def _common_fields(trace: Trace, called: str, pool: Pool, with_source: bool) -> 
     explanations = explain_messages(trace) if trace.violation or trace.reasons else []
     pane = build_model_pane(trace, trace.listing, explanations) if with_source and trace.listing else None
     if trace.violation is not None:
-        ring = _violation_marker(trace)  # the event around which the viewer draws a ring
+        ring = _violation_marker(trace, explanations)  # the event around which the viewer draws a ring
         violation = encode_violation(trace.property_label, trace.violation) | {
             "ring": ring and list(ring),
-            "step": ring.step if ring else trace.violated_after,
+            "ringed": _find_ringed_delivery(trace, ring),
+            "step": ring.step if ring and not find_drops(trace) else trace.violated_after,
             "reasons": [],  # for Minimality; they need a replay
             "drops": {f"{format_message_id(message)} {at}": step for (message, at), step in find_drops(trace).items()},
             "failure": _encode_failure(trace),
@@ -311,9 +312,20 @@ def _minimality_reasons(trace: Trace, replayed: Replay) -> Iterator[str]:
                 yield f"{about}: {fact.why}."
 
 
-def _violation_marker(trace: Trace) -> _Marker | None:
-    """Return the place to highlight: the early delivery for CausalOrder, else the diagram's own mark."""
+def _find_ringed_delivery(trace: Trace, ring: _Marker | None) -> int | None:
+    """Return the index of the wrong delivery among those of the marked step and process, if there is one."""
+    if ring is None or (wrong := trace.wrong_delivery) is None:
+        return None
+    delivered = [message for message, at in trace.steps[ring.step - 1].delivered if at == ring.process]
+    indices = [index for index, message in enumerate(delivered) if message == wrong[0]]
+    return max(indices, default=None)  # a repeated delivery is wrong the last time
+
+
+def _violation_marker(trace: Trace, explanations: Sequence[Explanation]) -> _Marker | None:
+    """Return the place to highlight: the drop or the early delivery, else the diagram's own mark."""
     violation = trace.violation
+    if explanations and (step := find_drops(trace).get((explanations[0].message, explanations[0].process))):
+        return _Marker(step, explanations[0].process)
     if violation is not None and violation.property == CAUSAL_ORDER.name and violation.message and violation.process:
         for i, step in enumerate(trace.steps, 1):
             if (violation.message, violation.process) in step.delivered:

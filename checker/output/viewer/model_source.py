@@ -142,7 +142,7 @@ def _list_marks(
             values = [row for condition in (test, *operands) for row in condition.values]
             section = locate(step, explanation.process, test, is_test=True)
             yield mark(step, section, test, [f"{test.test} {test.outcome}", *values])
-    for quoted in (quoted for part in explanation.chain for quoted in part.lines):
+    for quoted in (*(quoted for part in explanation.chain for quoted in part.lines), *explanation.cures):
         section = locate(quoted.step, quoted.process, quoted, is_test=quoted.is_final)
         texts = [f"{quoted.text} {quoted.value}"] if quoted.value else []
         writer = mark(quoted.step, section, quoted, [*texts, *quoted.parts])._replace(is_after=quoted.is_final)

@@ -38,7 +38,8 @@ def _chain_fields(path: str, meaning: str, kind: object = Added[list]) -> Fields
         f"{path}[].is_final": (bool, "whether it ran after the last step, in a call that gave no further one"),
         f"{path}[].role": (
             Added[str],
-            'it wrote what a "test" read, is the "computation" of a header, or wrote what a "header" read; or empty',
+            'it computed an "operand" of a test, wrote what a "test" read, is the "computation" of a header, '
+            'wrote what a "header" read, or was changed in an "experiment"; or empty',
         ),
         f"{path}[].parts": (Added[list[str]], 'the parts of the state that it last wrote, such as "seen[1] = 2"'),
         f"{path}[].callers": (Added[list], "the model's lines that called it, the innermost first"),
@@ -186,10 +187,11 @@ TRACE = Format(
             "for a user's model, the tests that hold back the first stuck messages, or let a wrong delivery through",
         ),
         "reasons[].kind": (
-            Literal["refused", "passed over", "untested", "admitted", "released", "property"],
+            Literal["refused", "passed over", "untested", "admitted", "released", "blocked", "property"],
             "the message (or a control message to its process) is refused in the last state, was passed over in a "
             "buffer, or was admitted for delivery; "
             "released: the process has transmitted it, before its wrong delivery; "
+            "blocked: `send` refuses the next message in the last state; "
             "untested: no test of it was found, and the conditions are the last test of the step that brought it; "
             "property: the conditions make the user's property false that `method` names",
         ),
@@ -203,6 +205,13 @@ TRACE = Format(
         **_chain_fields("reasons[].chain", "the lines that gave the tests and the header their values"),
         **_chain_fields("reasons[].changes", "lines that changed the state of the process after the tests"),
         **_chain_fields("reasons[].drop", "the line that left the message out of the state", NotRequired[list]),
+        **_chain_fields(
+            "reasons[].cures", "lines with whose change the run delivers everything in order", NotRequired[list]
+        ),
+        "reasons[].is_undecided": (
+            NotRequired[bool],
+            "true if no deciding test was found, and the conditions are only what was last tested",
+        ),
         "reasons[].is_retested": (Added[bool], "whether the first test has, or may have, run again since"),
         "reasons[].unrecorded": (NotRequired[list[str]], "code of the model that ran in the run, but is not recorded"),
         "reasons[].parameters": (NotRequired[list[str]], "for a property, the names of its parameters"),

@@ -52,7 +52,8 @@ class RecordedRun:
         self.watch(0, lambda: [calls.model.start(p, trace.bounds.processes) for p in run.processes])
         for number, event in enumerate(trace.schedule, 1):
             self.watch(number, lambda event=event: run.take(event))
-        self.watch("end", lambda: (run.waiting_packets(), run.forced_internals()))
+        sends = run.enabled_sends if trace.violation.property == "SendProgress" else tuple
+        self.watch("end", lambda: (run.waiting_packets(), run.forced_internals(), sends()))
 
     def watch(self, step, action):
         running, states = {}, []
@@ -215,7 +216,7 @@ class ClaimReader:
             self.run.is_addressed(m, p) and m not in dict(map(reversed, self.run.delivered(p))) for m, p in pairs
         )
 
-    @reads(r"Why (\S+) is delivered at (\d+): in step (\d+), \w+ (?:let it through after .*:|delivered it\.)")
+    @reads(r"Why (\S+) is delivered at (\d+): in step (\d+), \w+ (?:let it through after .*:|delivered it\..*)")
     def read_admission(self, message, process, step):
         self.tested, self.process = int(step), process
         return (int(step), message) in self.run.delivered(process)
@@ -236,13 +237,31 @@ class ClaimReader:
         is_missing = all(one != message for _, one in self.run.delivered(process))
         return is_missing and is_own_step and ("refuses it" in rest) == is_refused
 
-    @reads(r" +(?:\w+\.py:(\d+): )?`(.*?)` (?:is|was|fail|takes it).*")
+    @reads(
+        r"  \w+\.py:(\d+): `(.*)` (?:is \w+|acts as `continue`) (?:every time|once, in step (\d+) at \d+)(?:, or if)?"
+    )
+    def read_cure(self, line, text, step):
+        """Only the line is checked here. `test_experiments` makes the change."""
+        return any(self.run.has_run(one, line, text) for one in ([int(step)] if step else list(self.run.lines)))
+
+    @reads(r" +(?:\w+\.py:(\d+): )?`(.*?)` (?:is|was|fail|takes it|ends without).*")
     def read_test(self, line, text):
         """Only the line is checked here. `test_quoted_operands` checks the outcomes and the operands."""
         self.line = line or self.line
         self.first_test = self.first_test or int(self.line)
-        return text == "None" or self.run.has_run(self.tested, self.line, text)
+        return text in ("None", *METHODS) or self.run.has_run(self.tested, self.line, text)
 
+    @reads(r"Why process (\d+) cannot send: .*")
+    def read_blocked_send(self, process):
+        self.tested, self.process = "end", process
+        return self.run.document["violation"]["process"] == int(process)
+
+    @reads(r"The operands were computed here:")
+    def read_title_of_operands(self):
+        self.reader = int(self.process), self.tested
+        return True
+
+    @reads(r"Experiments \(not repairs\) show .*|--verbose has the whole explanation\.")
     @reads(r"The state changed:|  (?:buffer|final state) of process \d+:|  and \d+ more, which .*")
     def read_title(self):
         return True

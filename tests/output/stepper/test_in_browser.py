@@ -17,7 +17,17 @@ from precede.checker.output.stepper import Stepper
 from precede.checker.output.stepper.server import StepServer
 from precede.checker.output.viewer import render_page
 from tests.common.fixtures.schedules import calls_of
-from tests.common.support.browser import console_messages, current_step, find, fragment, press, requested_urls, text
+from tests.common.support.browser import (
+    console_messages,
+    current_step,
+    emulate_screen,
+    find,
+    fragment,
+    list_out_of_sight,
+    press,
+    requested_urls,
+    text,
+)
 
 BOUNDS = Bounds(3, 3)
 
@@ -55,7 +65,7 @@ def take_steps(browser, *labels):
 
 
 def press_button(browser, words):
-    next(button for button in find(browser, ".others-card button") if button.text == words).click()
+    next(button for button in find(browser, ".others-card button, .actions button") if button.text == words).click()
 
 
 def test_stepping_by_hand_reaches_a_violation(opened):
@@ -147,3 +157,21 @@ def test_a_click_after_the_end_of_the_server_says_so_and_keeps_the_run(browser):
     assert alert.text.startswith("precede step is no longer running") and current_step(browser) == 1
     press(browser, "\ue012")  # the left arrow
     assert current_step(browser) == 0 and all("ERR_" in message for message in console_messages(browser))
+
+
+@pytest.mark.slow
+def test_a_violation_has_its_reason_and_undo_on_the_first_screen_and_keeps_its_step(opened):
+    with emulate_screen(opened, 1366, 768):
+        take_steps(opened, "send 1.1 to 2,3", "receive 1.1 at 2", "send 2.1 to 3", "receive 2.1 at 3")
+        opened.execute_script("scrollTo(0, 0)")
+        assert list_out_of_sight(opened, ".deciding", ".actions") == []
+        take_steps(opened, "receive 1.1 at 3")
+        assert text(opened, ".verdict") == "CausalOrder was violated in step 4"
+
+
+@pytest.mark.slow
+def test_another_path_in_the_address_is_followed(opened):
+    take_steps(opened, "send 1.1 to 2")
+    opened.execute_script("location.hash = '#path=0.0.0'")
+    wait_for(opened, 3)
+    assert current_step(opened) == 3

@@ -6,7 +6,8 @@ from urllib.request import url2pathname
 import pytest
 
 from precede.checker.cli import run
-from precede.checker.output.course.pages import read_course
+from precede.checker.output.course.pages import ablation_documents, lesson_trace, load_lesson_model, read_course
+from precede.checker.output.viewer import build_document
 from tests.common.support.browser import (
     click,
     click_button,
@@ -135,3 +136,20 @@ def test_no_lesson_says_that_an_empty_initial_entry_leaves_the_log(browser, cour
 def test_a_lesson_explains_its_violation_and_not_its_last_step(browser, course, number, early, step):
     browser.get(f"{course}/lesson-{number}.html#step=end&answer=0")
     assert current_step(browser) == step + 1 and text(browser, ".why").startswith(f"Why {early}: in step {step},")
+
+
+@pytest.mark.slow
+def test_the_reasons_of_the_lessons_have_names_and_the_test_itself():
+    def join_reason(document):
+        return "".join(piece[1] for row in document["diagnosis"]["why"] for piece in row["pieces"])
+
+    lessons, algorithms = read_course()
+    numbered, bss = map(load_lesson_model, ("numbered", "bss"))
+    third, fifth = (
+        join_reason(build_document(lesson_trace(lessons[index], model), model=model, ahead=0, with_source=False))
+        for index, model in ((2, numbered), (4, bss))
+    )
+    assert "the state of Bob would be the same if question had gone only to Bob." in third
+    assert "ahead == 1 is false" in fifth and ".get(" not in fifth and "process " not in third + fifth
+    switches = [join_reason(document) for document in ablation_documents(algorithms["numbered"], numbered)]
+    assert len(switches) == 3 and all("numbered.py:40" in one and "not recorded" not in one for one in switches)

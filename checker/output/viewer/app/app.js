@@ -103,7 +103,7 @@ function update(next, isFromAddress = false) {
     || findOpenFold(source, view.step) !== findOpenFold(source, before.step);
   const isOther = run?.source !== source;
   if (isNew) showRun(source);
-  if (isOther || isFromAddress) parts.arrange(leadsWithReason(run) && !extension.panels ? "staged" : "usual");
+  if (isOther || isFromAddress) parts.arrange((run.byHand ? run.diagnosis : leadsWithReason(run) && !extension.panels) ? "staged" : "usual");
   if (view.place?.line) makeRoomForSource();
   view.step = Math.max(0, Math.min(limit(), view.step));
   if (!(stepOf(run, view.selected) <= view.step)) view.selected = null;

@@ -3,7 +3,7 @@
 import { eventOf } from "./causality.js";
 import { classes, svg } from "./dom.js";
 import { FOLD_TEXT, placeNames, wrap } from "./labels.js";
-import { LANE, MOST_SQUARES, NARROWEST, SQUARES, TOP, isLeft } from "./layout.js";
+import { LANE, MOST_SQUARES, NARROWEST, SQUARES, TOP, isLeft, shiftOfRing } from "./layout.js";
 import { bar, cross, envelope, head, patterns, rings, shape, square } from "./marks.js";
 import { shortName } from "./parts.js";
 import { aboutPacket, aboutStep, plain } from "./sentences.js";
@@ -239,7 +239,7 @@ export class Diagram {
   ring() {
     const ring = this.run.violation && this.run.violation.ring;
     if (!ring || !this.shown(ring[1])) return null;
-    return svg("g", { class: "violated-here", "aria-hidden": "true" }, rings(this.layout.x(ring[0]), this.layout.y(ring[1])));
+    return svg("g", { class: "violated-here", "aria-hidden": "true" }, rings(this.layout.x(ring[0]) + shiftOfRing(this.run), this.layout.y(ring[1])));
   }
 
   // The step after the last one, in which the model fails: its column, and its process if that is known.

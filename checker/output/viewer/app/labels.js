@@ -1,6 +1,6 @@
 // Where the names of messages stand: beside their mark, where they cross the fewest arrows and bars.
 
-import { LABEL, NARROWEST, isLeft } from "./layout.js";
+import { LABEL, NARROWEST, isLeft, shiftOfRing } from "./layout.js";
 import { shortName } from "./parts.js";
 
 const SMALL = 10.5; // the font size of a caption, and of the address on an envelope
@@ -25,7 +25,7 @@ export function placeNames(run, layout) {
   }
   for (const fold of run.closedFolds) near.add("bars", [layout.x(fold[0] - 0.5), 0, layout.x(fold[1] + 0.5), layout.height]);
   const { ring } = run.violation ?? {};
-  if (ring) near.add("bars", [layout.x(ring[0]) - 14, layout.y(ring[1]) - 14, layout.x(ring[0]) + 14, layout.y(ring[1]) + 14]);
+  if (ring) near.add("bars", [layout.x(ring[0]) - 14, layout.y(ring[1]) - 14, layout.x(ring[0]) + shiftOfRing(run) + 14, layout.y(ring[1]) + 14]);
   // Captions, and the question marks of messages that are gone, have fixed places, which the names avoid.
   const gone = run.packets.filter(({ lost, inferred }) => lost && inferred).map((packet) => layout.landing(packet));
   const captions = run.happenings.map(({ caption, text, step, process }) => {

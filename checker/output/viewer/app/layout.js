@@ -22,6 +22,14 @@ const CURVE = 30; // the height of the arc of a message to oneself
 export const LABEL = 13; // the font size of a name
 export const SQUARES = 13; // the distance between the squares of deliveries in one step
 export const MOST_SQUARES = 4;
+
+// How far the square of the wrong delivery lies to the right of its step. The last square stands for all further ones.
+export function shiftOfRing({ violation, happenings }) {
+  const [step, process] = violation.ring;
+  const { shape, delivered = [] } = happenings.find((one) => one.step === step && one.process === process) ?? {};
+  if (!Number.isInteger(violation.ringed) || !delivered.length) return 0;
+  return SQUARES * (Math.min(violation.ringed, MOST_SQUARES - 1) + (shape === "delivery" ? 0 : 1));
+}
 const LONG_NAMES = 100, LEGIBLE = 120; // the usual column of a run with long names, and one with room for twenty letters
 export const NARROWEST = 28; // with narrower columns, lanes are narrow and arrows between processes are straight
 const MOST_WIDE_LANES = 4;

@@ -38,11 +38,17 @@ export function narration(run, view, showsVerdict) {
   const isFirstSend = now === run.sends.values().next().value && run.name(now.message) === now.message;
   return [
     html("p", { class: "lead" }, aboutStep(run, now), run.violation?.step === step && run.violation.failure?.isNext && [" ", chip("bad", "the next step fails")]),
-    showsVerdict && run.isViolated(step) && html("p", { class: "verdict" }, chip("bad", `${run.violation.property} is violated`), " ", run.violation.explanation),
+    showsVerdict && run.isViolated(step) && verdictLine(run.violation, step),
     firstReason(run, view),
     isFirstSend && note(named(run, now.message), ` means: from process ${now.process}, its message number ${now.count}. Click an arrow to see what it carries.`),
     now.alternative && !now.after && note(`The algorithm allows several outcomes here; this is alternative ${now.alternative}, counted from 0.`),
   ];
+}
+
+// The explanation describes the state at the violation, and may be false of a later one.
+function verdictLine({ property, explanation, step: violated }, step) {
+  const parts = step > violated ? [chip("bad", `${property} was violated in step ${violated}`)] : [chip("bad", `${property} is violated`), " ", explanation];
+  return html("p", { class: "verdict" }, parts);
 }
 
 function failureNarration({ failure }, step) {

@@ -55,12 +55,21 @@ function panel(at) {
     html("h2", {}, "Take a step"),
     said && html("p", { class: "failed-request", role: "alert" }, said),
     choices.length ? html("ol", { class: "others choices" }, rows) : html("p", { class: "muted" }, "Nothing is enabled within the bounds."),
-    html("p", { class: "actions" },
-      html("button", { disabled: !now.path.length, onclick: () => follow(now.path.slice(0, -1), now.path.length - 1) }, "undo the last step"), " ",
-      html("button", { disabled: !now.path.length, onclick: () => save("/trace", "run.json") }, "save as trace"), " ",
-      html("button", { disabled: !now.path.length, onclick: () => save("/scenario", "run.txt") }, "save as scenario")),
+    !now.run.violation && actions(),
     branches.length ? html("details", { open: true }, html("summary", {}, "Branches"), html("ul", { class: "others" }, branches.map(branch))) : null,
   ];
+}
+
+function actions() {
+  return html("p", { class: "actions" },
+    html("button", { disabled: !now.path.length, onclick: () => follow(now.path.slice(0, -1), now.path.length - 1) }, "undo the last step"), " ",
+    html("button", { disabled: !now.path.length, onclick: () => save("/trace", "run.json") }, "save as trace"), " ",
+    html("button", { disabled: !now.path.length, onclick: () => save("/scenario", "run.txt") }, "save as scenario"));
+}
+
+// At a violation the reason takes the place of the choices, so the actions move to the diagram.
+function panels(run, view) {
+  return { others: panel(view.step), ...(run.violation && { banner: actions() }) };
 }
 
 function branch({ path, labels }) {
@@ -77,7 +86,12 @@ async function save(what, name) {
   }
 }
 
-const wanted = new URLSearchParams(location.hash.slice(1));
-const path = (wanted.get("path") || "").split(".").filter(Boolean).map(Number);
-open([now.run], { panels: (run, view) => ({ others: panel(view.step) }), address: () => ({ path: now.path.join(".") }) });
-if (path.length) follow(path, Number(wanted.get("step") ?? path.length));
+function followAddress() {
+  const wanted = new URLSearchParams(location.hash.slice(1));
+  const path = (wanted.get("path") || "").split(".").filter(Boolean).map(Number);
+  if (String(path) !== String(now.path)) follow(path, Number(wanted.get("step") ?? path.length));
+}
+
+open([now.run], { panels, address: () => ({ path: now.path.join(".") }) });
+addEventListener("hashchange", followAddress);
+followAddress();
