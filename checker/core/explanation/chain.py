@@ -184,13 +184,16 @@ def _describe_writers(reads: Sequence[_Read], read_by: str) -> list[ChainLine]:
 
 
 def _drop_inner_parts(reads: Sequence[_Read]) -> Iterator[_Read]:
-    """Yield the reads, the most recently written first. Omit `clock[2]` if all of `clock` was written then or later."""
-    inner_prefixes: tuple[str, ...] = ()
+    """Yield the reads, the most recently written first. Omit `clock[2]` if all of `clock` was written then or later.
+
+    A buffer that was only measured, as in `if buffer`, does not hide an entry that another line has stored.
+    """
+    shown: list[tuple[str, _Read]] = []
     # For one writer the shorter name comes first, so that `clock` is met before `clock[2]`.
     for read in sorted(set(reads), key=lambda read: (-read.writer.time, len(read.text.partition(" = ")[0]))):
-        if not read.text.startswith(inner_prefixes):
-            name = read.text.partition(" = ")[0]
-            inner_prefixes += f"{name}[", f"{name}."
+        around = (outer for name, outer in shown if read.text.startswith((f"{name}[", f"{name}.")))
+        if not any(outer.is_certain or not read.is_certain or outer.writer is read.writer for outer in around):
+            shown.append((read.text.partition(" = ")[0], read))
             yield read
 
 

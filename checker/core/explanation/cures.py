@@ -101,9 +101,15 @@ def find_cures(start: Run, log: RunLog, reason: Reason, blocked: RefusedSend | N
     always = {cure.change[:2]: cure for cure in lasting}
     single.sort(key=lambda cure: (-cure.call.step, -cure.call.possible.index(cure.change)))
     tested = {(one.file, one.line) for one in reason.conditions}
-    found = [_describe_cure(always.get(cure.change[:2], cure)) for cure in (*single, *lasting)]
-    # The reader has seen the deciding tests. A change of every execution is more often on the faulty line than one.
-    found.sort(key=lambda line: ((line.file, line.line) in tested, line.value.endswith(ONCE)))
+
+    def rank(cure: _Cure) -> tuple[bool, bool]:
+        """The reader has seen the deciding tests. A lasting change is more often on the faulty line than one flip."""
+        site = cure.change.site
+        if site.guard and isinstance(site.statement, ast.Return | ast.Continue):  # to skip it is to flip its test
+            site = site.guard
+        return (site.file, site.node.lineno) in tested, not cure.change.lasts
+
+    found = map(_describe_cure, sorted((always.get(cure.change[:2], cure) for cure in (*single, *lasting)), key=rank))
     by_place: dict[tuple[str, int], ChainLine] = {}
     for line in found:
         by_place.setdefault((line.file, line.line), line)

@@ -428,7 +428,9 @@ class DataFlow:
         return links
 
     def _has_assigned_since(self, operand: Evaluation) -> bool:
-        return any(link.time > self.times[operand] for _, link in self.assignments.walk(operand.value))
+        # The parts of a new item, as in `heappush(heap, (stamp, message))`, have links too, but these store nothing.
+        stores = (link for _, link in self.assignments.walk(operand.value) if link.is_store)
+        return any(link.time > self.times[operand] for link in stores)
 
     def _assign(self, target: ast.expr, value: Any, origins: set[Link], evaluation: Evaluation) -> Link:
         """Record that a target gets a value, which is that of `evaluation` or a part of it."""

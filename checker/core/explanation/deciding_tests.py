@@ -121,6 +121,8 @@ def _choose_tests(flips: Sequence[_Flip], message: MessageId) -> list[Evaluation
     innermost = [test for test in deciding - outer if deciding.isdisjoint(_list_all_causes(test))] or [*deciding]
     tests = {_widen(test, deciding) for test in innermost}
     tests = {test for test in tests if not _is_flag(test)} or tests
+    if any(test.subject and test.subject.message == message for test in tests):  # then the others only drive its loop
+        tests = {test for test in tests if test.subject or not test.site.loops}
     ranked = sorted(tests, key=lambda test: _rank(test, message), reverse=True)
     sites = [*dict.fromkeys(test.site for test in ranked)][:MAX_TESTS]
     return sorted((test for test in tests if test.site in sites), key=lambda test: test.time)

@@ -96,6 +96,8 @@ class Explanation(NamedTuple):
     table: StateTable | None = None
     """For a property of all states, the fields that matter. It precedes the `chain`."""
     cures: tuple[ChainLine, ...] = ()
+    is_cut: bool = False
+    """Whether lines of this explanation or of a later one are left out, to fit `MAX_LINES`."""
 
 
 class Row(NamedTuple):
@@ -184,11 +186,11 @@ def explanation_rows(trace: Trace, explanations: Sequence[Explanation], verbose:
     if verbose:
         return _list_rows(trace, explanations, verbose=True)
     shown = [one._replace(chain=tuple(_abridge_section(one, part) for part in one.chain)) for one in explanations]
-    rows, note = _list_rows(trace, shown, verbose=False), []
-    while _count_lines([*rows[1:], *note]) > MAX_LINES and (shorter := _shorten_explanations(trace, shown)):
-        shown, note = shorter, [Row("--verbose has the whole explanation.", group=len(shorter) - 1)]
+    rows = _list_rows(trace, shown, verbose=False)
+    while _count_lines(rows[1:]) > MAX_LINES and (shorter := _shorten_explanations(trace, shown)):
+        shown = [shorter[0]._replace(is_cut=True), *shorter[1:]]
         rows = _list_rows(trace, shown, verbose=False)
-    return rows + note
+    return rows
 
 
 def _count_lines(rows: Sequence[Row]) -> int:
@@ -265,6 +267,7 @@ def _list_rows(trace: Trace, explanations: Sequence[Explanation], verbose: bool)
             own += [Row(one.table.title), *(Row(text, cells=cells) for text, cells in align_table(one.table.rows))]
         for section in one.chain if is_whole or one.is_dropped else ():
             own += _section_rows(trace, section, quoted, verbose)
+        own += [Row("--verbose has the whole explanation.")] if one.is_cut else []
         own += _cure_rows(trace, one.cures)
         own += map(Row, one.remarks if is_whole else ())
         if is_whole and one.process not in listed and (verbose or not (one.conditions or one.is_dropped)):

@@ -251,6 +251,7 @@ class ClaimReader:
         self.first_test = self.first_test or int(self.line)
         return text in ("None", *METHODS) or self.run.has_run(self.tested, self.line, text)
 
+    @reads(r"the system is quiescent, and process (\d+) cannot send .*")
     @reads(r"Why process (\d+) cannot send: .*")
     def read_blocked_send(self, process):
         self.tested, self.process = "end", process

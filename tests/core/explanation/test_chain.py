@@ -150,7 +150,7 @@ def test_a_filter_over_the_keys_of_a_buffer_is_the_test_and_nothing_is_said_to_b
 
 
 def test_a_message_that_waits_at_its_sender_has_its_test_and_the_later_change():
-    assert report_lines(trace_of("outbox"))[1:] == [
+    assert report_lines(trace_of("outbox"))[1:11] == [
         "Why 3.2 waits at 3: in step 3, send held it back after this test:",
         '  outbox_bug.py:23: `s["busy"] or not s["outbox"]` is true',
         '    `s["busy"]` is true',

@@ -31,8 +31,8 @@ def test_the_first_explanation_quotes_the_line_that_is_marked_in_the_source(styl
 def test_a_stored_trace_blames_no_other_line(model, place, tmp_path):
     seek(model, trace=tmp_path / "run.json")
     first = explain_messages(read_trace(tmp_path / "run.json"))[0]
-    assert [(line.file, line.line) for section in first.chain for line in section.lines] == [place]
-    assert not first.conditions
+    assert [(line.file, line.line) for line in first.chain[0].lines] == [place]
+    assert first.tested == first.chain[0].lines[0].step  # a test of another step is not what has lost it
 
 
 def test_a_message_that_stays_in_its_buffer_is_not_lost():

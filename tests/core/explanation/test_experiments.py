@@ -80,7 +80,7 @@ def test_a_string_keeps_its_quotes():
     trace = record("w08.py", "Delivery", [0] * 10 + [10, *range(2, 10), 1])
     (test,) = trace.reasons[0].conditions
     assert test.line == 50 and "  heap[0][0] = '10', last written in step 11:" in report_lines(trace)
-    assert "('ORDER','1')" in str(trace.listing.calls[2].moments).replace("\\", "")
+    assert trace.listing.calls[2].moments[-1].notes[-1] == "transmits 1.1 to 2: ('ORDER', '1')"
 
 
 def test_a_full_buffer_is_explained_in_25_lines_with_one_entry():

@@ -100,7 +100,8 @@ def test_a_call_precedes_the_result_of_its_line_and_both_places_of_a_list_are_sh
     shown = precede("trace show run.json")
     assert shown.index("process 1 process 2 process 3") < [line[:4] for line in shown].index("Why ")
     assert sum("`return Step(state, [Packet(" in line for line in shown) == 1
-    assert sum("`self.time[self.me] += 1`" in line for line in shown) == 1 and "clock.py:27 (see above)" in shown
+    assert sum("`self.time[self.me] += 1`" in line for line in shown) == 1
+    assert "clock.py:27 (see above)" in precede("trace show run.json --verbose")
     assert "me = 2, not written since the start" in shown and not any("process.py:16" in line for line in shown)
     assert any("process.py:16: `" in line for line in precede("trace show run.json --verbose"))
 

@@ -82,13 +82,10 @@ def test_an_empty_header_that_a_loop_has_read_is_explained(tmp_path):
 
 @pytest.mark.slow
 def test_the_flag_of_a_buffer_loop_has_the_value_that_ended_the_loop():
+    """The comparison that left the flag false stands for it."""
     lines = report_lines(check(str(CASES / "hold.py"), processes=2, sends=2).trace)
-    assert lines[2:5] == [
-        '  hold.py:23: `progress and state["queue"]` is false',
-        "    `progress` is false",
-        '      hold.py:27: `self.ready(state["clock"], stamp)` was false',
-    ]
-    assert not any("header" in line for line in lines)
+    assert lines[2] == "  hold.py:16: `a <= b` is false: a = stamp[1] = 1, b = clock[1] = 0"
+    assert not any("`progress` is true" in line for line in lines)
 
 
 @pytest.mark.slow

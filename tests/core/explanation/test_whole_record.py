@@ -175,8 +175,11 @@ def test_a_method_without_any_record_is_named(tmp_path):
 
 def test_coroutines_have_their_tests_and_lines():
     trace = check(f"{CASES}/async_stuck.py", sends=3).trace
-    assert [(one.line, one.outcome) for one in trace.reasons[0].conditions] == [(21, "is false")]
-    assert list_tested_parts(trace) == [("inbox[0].stamp[0] = 2", 3, 22), ("vc[0] = 0", 0, 15)]
+    assert [(one.line, one.outcome) for one in trace.reasons[0].conditions] == [(33, "is false")]  # it ends too soon
+    assert [(line.role, line.step, line.line) for line in trace.reasons[0].chain[:2]] == [
+        ("operand", 5, 36),
+        ("test", 5, 18),
+    ]
     assert {("turn", 28, "self.vc[0] = 1"), ("settle", 34, "body = 1.1")} <= set(list_notes(trace, 5))
 
 
@@ -236,4 +239,4 @@ def test_a_comparison_of_numpy_values_has_its_outcome(tmp_path):
 
 def test_a_test_for_emptiness_is_not_said_to_have_read_the_items():
     result = check(str(CASES / "heap_if.py"), sends=2)
-    assert "This test may have read these parts of the state: heap[3][0][0] = 2, heap[3][0][1] = 3.2" in result
+    assert "This test may have read these parts of the state: heap[3] = [(2,3.2)], last written in step 3" in result
