@@ -85,8 +85,10 @@ def find_operand_lines(run: RunLog, tests: Sequence[Evaluation]) -> list[ChainLi
 
 
 def _computes_variable(link: Link) -> bool:
-    """Return False for a literal, and for a line that only names a value or a part of one."""
-    is_plain = isinstance(link.evaluation.site.node, ast.Constant | ast.Subscript)
+    """Return False for a literal, and for a line that only names a value or an item of one. A slice is a new value."""
+    node = link.evaluation.site.node
+    is_item = isinstance(node, ast.Subscript) and not any(isinstance(part, ast.Slice) for part in ast.walk(node.slice))
+    is_plain = is_item or isinstance(node, ast.Constant)
     return bool(link.variable) and not link.is_move and (link.evaluation.site.role == "update" or not is_plain)
 
 

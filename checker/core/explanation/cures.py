@@ -231,7 +231,7 @@ class _Experiments:
 
     def _imitate(self, run: Run, step: StepTaken) -> bool:
         """Take a step like the real one, if that is possible. Its packet may have another header or place."""
-        event = step.event
+        event: Event = step.event
         self._spend(len(run.in_transit))
         if real := step.taken:
             alike = [one for one in run.on_channel(real.packet.sender, real.packet.to) if one.message == real.message]
@@ -239,9 +239,9 @@ class _Experiments:
                 return False
             transit = next((one for one in alike if one.key == real.key), alike[0])
             if isinstance(event, FaultEvent):
-                event = event._replace(place=run.place_of(transit))
+                event = FaultEvent(event.kind, event.process, event.sender, run.place_of(transit))
             else:
-                event = run.build_receipt(transit, event.alternative)
+                event = run.build_receipt(transit, getattr(event, "alternative", 0))
         with suppress(ImpossibleStep):
             self._take(run, event)
             return True

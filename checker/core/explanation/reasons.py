@@ -61,13 +61,14 @@ def add_explanations(trace: Trace, start: Run, steps: Sequence[StepTaken], item:
     A message about which the model's source tells nothing gets no reason, unless some of that source is unrecorded.
     `item` is the user's property that the run violates, if any.
     """
-    run = RunLog(start, steps[: trace.violated_after], explained=trace.violation and trace.violation.message)
+    offender, overtaken = (trace.violation.message, trace.violation.before) if trace.violation else (None, None)
+    run = RunLog(start, steps[: trace.violated_after], explained=offender)
     finder = _ReasonFinder(run)
     delivery = trace.wrong_delivery
     blocked = _find_blocked_send(trace, start, run.steps)
     if delivery is not None:
         kind = "admitted"
-        found = {delivery: finder.explain_delivery(*delivery, trace.violation and trace.violation.before)}
+        found = {delivery: finder.explain_delivery(*delivery, overtaken)}
     elif blocked is not None:
         kind, of_send = "blocked", finder.explain_blocked_send(blocked)
         found = {(of_send.message, of_send.process): of_send} if of_send else {}

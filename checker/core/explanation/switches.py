@@ -29,12 +29,12 @@ MAX_SECONDS = 10
 class Change(NamedTuple):
     """Gives a site the outcome `truth` or, for None, skips its statement; a `break` then acts as `continue`.
 
-    It applies to the evaluation number `count` of that site in a call, from 1. If it `lasts`, so it does to the rest.
+    `number` counts the evaluations of that site in a call, from 1. If the change `lasts`, it applies to the rest too.
     """
 
     site: Site
     truth: bool | None
-    count: int = 1
+    number: int = 1
     lasts: bool = True
 
 
@@ -97,7 +97,7 @@ class Switchboard:
         change = self.change
         if change is None or change.site is not site:
             return False
-        return count >= change.count if change.lasts else count == change.count
+        return count >= change.number if change.lasts else count == change.number
 
 
 @contextmanager

@@ -324,8 +324,8 @@ def _find_ringed_delivery(trace: Trace, ring: _Marker | None) -> int | None:
 def _violation_marker(trace: Trace, explanations: Sequence[Explanation]) -> _Marker | None:
     """Return the place to highlight: the drop or the early delivery, else the diagram's own mark."""
     violation = trace.violation
-    if explanations and (step := find_drops(trace).get((explanations[0].message, explanations[0].process))):
-        return _Marker(step, explanations[0].process)
+    if explanations and (dropped := find_drops(trace).get((explanations[0].message, explanations[0].process))):
+        return _Marker(dropped, explanations[0].process)
     if violation is not None and violation.property == CAUSAL_ORDER.name and violation.message and violation.process:
         for i, step in enumerate(trace.steps, 1):
             if (violation.message, violation.process) in step.delivered:

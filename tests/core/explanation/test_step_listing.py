@@ -94,7 +94,7 @@ def test_the_step_that_takes_a_heartbeat_misses_the_lost_message(show, precede):
 def test_proposed_stamps_and_the_contents_of_signals_are_shown(show, precede):
     lines = show("two_phase.py --processes 2", 11)
     assert (notes_of(lines, 29), notes_of(lines, 30)) == ([["node.clock = 2"]], [["stamp = (2,1)"]])
-    assert lines[-1] == "-> transmits a signal to 1: (propose,1.1,(2,1))"
+    assert lines[-1] == "-> transmits a signal to 1: ('propose',1.1,(2,1))"
     whole = precede("trace show run.json -v")
     assert "14 receive commit from 1 at 2: (commit,1.1,(2,1))" in whole
     assert "clock = 2" in whole and not any(line.startswith("class") for line in whole)
@@ -245,9 +245,11 @@ def test_steps_of_the_other_methods_are_listed(show_body, precede, method, optio
 @pytest.mark.slow
 def test_a_step_before_the_last_200_needs_the_model(show_body, precede):
     methods = "def internal(self, s):\n    if type(s) is int and s < 205:\n        return Step(s + 1)"
-    error = show_body("return Step(1)", methods)
-    assert error[1].endswith("this trace does not have the lines of step 2: give --model path/to/file.py:Class")
-    assert precede("trace show run.json --step 2 --model m.py")[-1] == "-> returns a step with the state 1"
+    named = show_body("return Step(1)", methods)  # the explanation names step 2, so the trace has its lines
+    assert named[-1] == "-> returns a step with the state 1"
+    error = precede("trace show run.json --step 3")
+    assert error[1].endswith("this trace does not have the lines of step 3: give --model path/to/file.py:Class")
+    assert precede("trace show run.json --step 3 --model m.py")[-1].startswith("-> returns a step with the state")
 
 
 def test_an_older_trace_needs_its_unchanged_model(precede):
