@@ -112,7 +112,7 @@ def test_a_part_leads_to_the_iteration_that_wrote_it_with_its_variables_and_call
 
 def test_the_page_opens_on_the_execution_of_the_test_that_admits_the_message(opened, rescan):
     browser = opened(rescan)
-    assert position(browser) == (8, 45) and "message=3.3" in variables(browser)["held"]
+    assert position(browser) == (8, 13) and "message=3.3" in variables(browser)["packet"]
     assert "×" not in text(browser, ".code")
     assert all(re.fullmatch(r"◆ (start|step \d)", quote) for quote in texts(browser, ".quote"))
 
