@@ -33,7 +33,7 @@ def test_a_users_result_in_a_notebook_has_its_bound_and_the_viewer(stuck):
 
 def test_the_page_says_why_without_the_model_and_fits_a_phone(opened, stuck):
     browser = opened(stuck.trace)
-    assert "t > self[pid] is true" in text(browser, ".why")
+    assert "skipped < len(s.holdback) is false" in text(browser, ".why")
     assert texts(browser, ".states-card .vector th")[:3] == ["0", "1", "2"]
     with phone_screen(browser):
         opened(stuck.trace)

@@ -114,7 +114,8 @@ def test_the_page_opens_on_the_execution_of_the_test_that_admits_the_message(ope
     browser = opened(rescan)
     assert position(browser) == (8, 13) and "message=3.3" in variables(browser)["packet"]
     assert "×" not in text(browser, ".code")
-    assert all(re.fullmatch(r"◆ (start|step \d)", quote) for quote in texts(browser, ".quote"))
+    noted = [quote for quote in texts(browser, ".quote") if not re.fullmatch(r"◆ (start|step \d)", quote)]
+    assert noted == ["◆ step 8 node.clock.increment(packet.sender) is skipped every time"]  # only an experiment
 
 
 def test_the_caller_of_a_writer_leads_to_the_iteration_whose_write_the_test_read(opened, rescan):

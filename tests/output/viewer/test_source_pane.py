@@ -129,7 +129,7 @@ def test_a_stuck_message_opens_on_the_call_that_refuses_it(opened, tmp_path):
     own, refusal = texts(browser, ".calls button")
     assert own.startswith("send at") and " refuses " in refusal and numbers(browser, ".line.ran") == [17]
     assert " is false" in text(browser, ".line[aria-current] .did")
-    assert texts(browser, "[data-line='17'] .to-line") == ["after step 1"]
+    assert texts(browser, "[data-line='17'] .to-line") == ["after step 1"] * 2  # the test, and an experiment
     click_button(browser, own)
     assert numbers(browser, ".line.ran") == [11, 12, 13, 14]
 
