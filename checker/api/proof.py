@@ -73,8 +73,8 @@ class ProveOptions:
     processes: int | None = option_like(
         ProblemOptions,
         "processes",
-        help=f"Processes of the runs that are explored before and after the proof.  [default: {DEFAULT_PROCESSES}, or "
-        "the number that the model is made for]",
+        help="Processes of the runs that are explored before and after the proof. A model that is made for a limited "
+        f"number gets a theorem for N.  [default: {DEFAULT_PROCESSES}, or the number that the model is made for]",
     )
     sends: int | None = option_like(
         ProblemOptions,
@@ -255,6 +255,7 @@ def prove(
     """Prove a model for any number of processes and messages, or say why not.
 
     A model that is made for one number of processes is proved for that number, which the result has as `size`.
+    Unless its class or `processes` states that number, the verdict stays `open`.
     `model` is a built-in name, "path/to/file.py:Class", a class or an instance. The options are those of `precede
     prove`, with the same names; `property` and `hint` may be functions, `time_limit` is in seconds, and `trace` names a
     file for a counterexample. `smt2` names a folder for the verification conditions, one SMT-LIB file each.

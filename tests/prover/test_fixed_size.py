@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+import precede
 from precede import UsageError, prove
 from precede.checker.api.proof import ProveOptions
 from precede.checker.core.problem_options import build_problem
@@ -17,6 +18,7 @@ from precede.checker.support.errors import ModelError
 from tests.common.oracles.cvc5_check import check
 
 FILE = Path(__file__).parents[1] / "cases/prove/fixed_size.py"
+UNDECLARED = ("OnlyFour", "Three", "GlobalN", "Asserted")
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_counterexample_search")]
 
 
@@ -29,7 +31,7 @@ def attempt(name, **options):
     ("OnlyFour", 4), *(pytest.param(name, 3, marks=pytest.mark.samples) for name in ("Three", "GlobalN", "Asserted")),
 ])  # fmt: skip
 def test_a_right_model_is_proved_for_its_size_and_runs_with_no_other(name, size):
-    found = attempt(name)
+    found = attempt(name, processes=size if name in UNDECLARED else None)
     assert (found.proved, found.size, found.json["format"]) == (True, size, "precede-sized-theorem")
     assert found.lines()[1].startswith(f"proved for exactly {size} processes and any number of ")
     assert {found.bounds["processes"], *(one["processes"] for one in found.long_runs["runs"])} == {size}
@@ -44,6 +46,23 @@ def test_a_wrong_model_is_not_proved(name, verdict):
     found = attempt(name)
     assert (found.verdict, found.result.proved, found.json["format"]) == (verdict, [], "precede-theorem")
     assert found.trace is None or found.trace.bounds.processes == found.size
+
+
+@pytest.mark.samples
+@pytest.mark.every_change
+def test_a_theorem_for_a_size_that_nobody_has_stated_is_no_success():
+    found = attempt("Three")
+    assert (found.exit_code, found.proved, found.size) == (3, False, 3)
+    assert found.lines()[1].startswith("open for other numbers of processes; proved for exactly 3 processes")
+    assert "write `processes = 3` in its class, or give --processes 3" in found.remedy["text"]
+    assert found.remedy["command"].endswith(":Three --processes 4")
+    with pytest.raises(ModelError):
+        precede.check(f"{FILE}:Three", processes=4, sends=2)
+
+
+def test_a_smaller_size_can_be_asked_for():
+    found = attempt("AtMostEight", processes=3)
+    assert (found.exit_code, found.size) == (0, 3)
 
 
 def test_a_theorem_for_any_number_is_preferred():
@@ -76,8 +95,8 @@ def test_the_size_is_found_even_if_the_first_search_has_too_many_states(monkeypa
 
 
 def test_runs_of_another_size_are_refused():
-    with pytest.raises(UsageError, match=r"^--processes 2: the model is made for 3; leave the option out$"):
-        attempt("Literal", processes=2)
+    with pytest.raises(UsageError, match=r"^--processes 4: the model is made for 3; leave the option out$"):
+        attempt("Literal", processes=4)
 
 
 @pytest.mark.samples

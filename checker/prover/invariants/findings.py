@@ -52,6 +52,7 @@ class ProofFindings(Judgement):
     reasons: dict[str, str] = field(default_factory=dict)  # by property, why its proof failed
     outside: Unsupported | None = None  # the error for code that cannot be translated
     stopped: str | None = None  # why the attempt ended early
+    has_undeclared_size: bool = False  # whether the only number of processes was inferred from the model's errors
     seconds: float = 0.0
 
     # The proof.
@@ -122,7 +123,8 @@ class ProofFindings(Judgement):
     @property
     def verdict(self) -> Verdict:
         """`proved`, `violated`, `open` or `outside the subset`."""
-        return decide_verdict(self.names, self.proved, self.violated, is_supported=self.outside is None)
+        verdict = decide_verdict(self.names, self.proved, self.violated, is_supported=self.outside is None)
+        return Verdict.OPEN if verdict == Verdict.PROVED and self.has_undeclared_size else verdict
 
     @property
     def failure_codes(self) -> list[int]:

@@ -33,7 +33,8 @@ class Outcome(ProofFindings, JobResult):
     @property
     def is_accepted(self) -> bool:
         """With `accepts_rule`: whether the rule covers all that is not proved."""
-        return bool(self.accepts_rule and self.rule and self.rule.covers(self) and not self.stopped)
+        is_covered = self.accepts_rule and self.rule and self.rule.covers(self)
+        return bool(is_covered and not self.stopped and not self.has_undeclared_size)
 
     def count_proved(self) -> tuple[int, int]:
         """Return how many properties are proved of the model, and of its delivery rule."""

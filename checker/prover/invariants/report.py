@@ -132,7 +132,7 @@ def _summarise_whole_model(outcome: ProofFindings, rule: RuleResult) -> Iterator
     yield from _format_searches(outcome)
     if outcome.remedy and not (outcome.remedy.is_limit or outcome.remedy.direct_model):
         yield from outcome.remedy.lines()
-    if rule.covers(outcome):
+    if rule.covers(outcome) and not outcome.has_undeclared_size:
         yield "\nwith --rule this result has exit code 0; --verbose shows how to rewrite the rule as a proved model"
 
 
@@ -201,6 +201,8 @@ def _format_verdicts(outcome: ProofFindings) -> Iterator[str | Text]:
         yield from warning_lines(outcome.warnings)
     else:
         word = "proved" if outcome.verdict == Verdict.PROVED else "open: neither proved nor refuted"
+        if outcome.has_undeclared_size and outcome.proved == outcome.names:
+            word = "open for other numbers of processes; proved"
         scope = describe_proof_scope(bounds, outcome.question.size)
         if outcome.question.calls.model.semantic:
             scope += ", ordering only messages that depend on each other"

@@ -213,7 +213,8 @@ THEOREM = Format(
         ),
         "verdict": (
             Literal["proved", "violated", "open", "outside the subset"],
-            "proved, violated, open or outside the subset; a proof is about any number of sends",
+            "proved, violated, open or outside the subset; a proof is about any number of sends; open also if all is "
+            "proved for a size that neither the class nor --processes states",
         ),
         "exit_code": (int, "that of `precede prove`"),
         "stopped": (str | None, "what ended the attempt early, or null"),

@@ -419,3 +419,12 @@ class LateKey(IdDict):
 class Triple(AnyPair):
     """WRONG."""
     processes = 3
+
+
+class AtMostEight(Three):
+    processes = 8
+
+    def start(self, me, processes):
+        if processes > 8:
+            raise ValueError("at most 8 nodes")
+        return [0] * processes
