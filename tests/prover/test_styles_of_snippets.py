@@ -176,6 +176,36 @@ def test_a_harmless_neighbour_of_a_refused_operation_is_translated(body):
     assert compare(body).keys() == {"equal"}
 
 
+FROZEN = DICT + "F = frozendict(T)\n"
+PYTHON_315 = {
+    "list": "return sorted([*(d, d + 10) for d in D if d != i])",
+    "set": "return {*(d, t) for d in D}, {*{*(d, e) for e in D} for d in D}",
+    "generator": "return all(*(d > 1, V[d - 1] > t) for d in D)",
+    "dict": "return {**{d: V[d - 1]} for d in D}",
+    "names in use": "part1, key1 = t, i\nreturn {*(part1, d) for d in D}, {**{d: part1 + key1} for d in D}",
+    "reads": FROZEN + "return dict(F), F.get(i, t), i in F, len(F), bool(F), F == T, {**F}",
+    "rebinding": FROZEN + "G = F\nG |= {i: t}\nreturn dict(F), dict(G), isinstance(G, frozendict)",
+    "a copy": FROZEN + "T[i] = t\nreturn dict(F), T",
+    "classes": FROZEN + "return [isinstance(x, dict) for x in (F, F | T, T | F, F.copy(), dict(F), {**F})]",
+    "fromkeys": "F = frozendict.fromkeys(D, t)\nreturn dict(F), isinstance(F, dict)",
+    "fixed keys": "match frozendict(k=i, t=t):\n case {'t': x}: return x",
+}
+
+
+@pytest.mark.parametrize("name", PYTHON_315)
+def test_the_spellings_of_python_315_are_exact(name):
+    assert compare(PYTHON_315[name]).keys() == {"equal"}
+
+
+@pytest.mark.parametrize("change", [
+    "F[i] = t", "del F[i]", "F.update(T)", "F.clear()", "change = F.pop", "G = F | T\nG[i] = t",
+    "for d in D: F[d] = t", "G = frozendict(k=i)\nG['k'] = t", "G = F if i > 1 else T\nG[i] = t",
+])  # fmt: skip
+def test_a_change_of_a_frozendict_is_refused(change):
+    with pytest.raises(Unsupported, match="frozendict"):
+        compare(FROZEN + change)
+
+
 def test_a_handler_does_not_get_the_stop_iteration_of_a_generator():
     body = "try:\n return list(first(D))\nexcept StopIteration:\n return []"
     assert compare(body, inputs=12).keys() == {"equal", "error predicted"}

@@ -24,6 +24,8 @@ from precede.checker.spark.session import _silence_loggers
 from precede.checker.support.errors import ModelError, SpecificationError, UsageError
 from precede.checker.tlc.codegen.source.algorithm import translate_model
 from precede.models.introspection import FROZEN_DICT
+from tests.common.support.tla_runs import needs_java
+from tests.common.support.translated_calls import compare_calls
 
 CASES = Path(__file__).parents[1] / "cases/python"
 NAMES = ("replaced", "deferred", "fields", "generics", "templates", "frozen", "lazily", "starred", "unpacked")
@@ -77,17 +79,46 @@ def test_annotations_and_lazy_imports_do_not_hinder_a_proof_or_a_translation(nam
         translate_model(load_model(f"{name}.py:Right").model)
 
 
+NEW_SPELLINGS = (
+    "frozen.py:Right", "starred.py:Right", "unpacked.py:Right", "frozen_clocks.py:FrozenClock",
+    "frozen_clocks.py:Rebound",
+)  # fmt: skip
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", NEW_SPELLINGS)
+def test_frozendicts_and_unpacking_comprehensions_are_proved(model):
+    assert prove(model, sends=2, seeds=1).exit_code == 0
+
+
+@needs_java
+@pytest.mark.external
+def test_frozendicts_and_unpacking_comprehensions_compute_the_same_in_tla(tmp_path):
+    names = [*NEW_SPELLINGS, "frozen_clocks.py:FrozenJunk"]
+    agreement, output = compare_calls(names, tmp_path)
+    assert agreement == dict.fromkeys(names, True), output
+
+
+@pytest.mark.every_change
+def test_a_late_change_of_a_stored_frozendict_is_refused():
+    with pytest.raises(Unsupported, match="a frozendict is changed in place"):
+        translate_direct(load_model("frozen_clocks.py:ChangedLate").model)
+
+
+@pytest.mark.slow
+def test_a_late_bug_in_an_unpacking_comprehension_is_not_proved():
+    assert not prove("frozen_clocks.py:UnpackLate", sends=2, seeds=1).result.proved
+
+
 @pytest.mark.parametrize("translate", [translate_direct, translate_model])
-@pytest.mark.parametrize(("name", "line"), [case("unpacked", 10), case("starred", 14), case("templates", 15)])
+@pytest.mark.parametrize(("name", "line"), [case("templates", 15)])
 def test_new_syntax_is_refused_with_its_line(translate, name, line):
     with pytest.raises(Unsupported, match=f"{name}.py, line {line}: the syntax of"):
         translate(load_model(f"{name}.py:Right").model)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("name", "old", "new"), [case("frozen", "frozendict", "dict"), case("replaced", "copy", "dataclasses")]
-)
+@pytest.mark.parametrize(("name", "old", "new"), [case("replaced", "copy", "dataclasses")])
 def test_the_hint_for_a_new_function_leads_to_a_proof(name, old, new):
     with pytest.raises(Unsupported, match=f"is called; use `{new}"):
         translate_direct(load_model(f"{name}.py:Right").model)

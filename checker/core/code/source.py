@@ -22,6 +22,7 @@ from precede.models.attribute_uses import nested_code
 from ..loading.labels import instrument, parse_with_marks
 from .bytecode import get_code
 from .grammar import find_unknown_syntax
+from .unpacking import expand_unpacking
 
 Definition = ast.FunctionDef | ast.Lambda
 Rewrite = Callable[[ast.Module], ast.AST]
@@ -59,10 +60,11 @@ def read_source(function: FunctionType) -> str:
 def find_definition(function: FunctionType, rewrite: Rewrite | None = None) -> Definition:
     """Return the syntax tree of a function, after `rewrite` has changed that of its file. Raises MissingSource.
 
-    All callers with one `rewrite` get the same nodes, and must not change them.
+    All callers with one `rewrite` get the same nodes, and must not change them. They ask for equivalent code and not
+    for the text, so they get comprehensions without unpacking.
     """
     source, code = read_source(function), get_code(function)
-    _require_known_syntax(_select_definition(_parse_definitions(source, None), code))
+    _require_known_syntax(_select_definition(_parse_definitions(source, rewrite and expand_unpacking), code))
     return _select_definition(_parse_definitions(source, rewrite), code)
 
 
@@ -144,7 +146,7 @@ def _select_definition(definitions: Iterable[Definition], code: CodeType) -> Def
 @lru_cache(maxsize=128)
 def _parse_definitions(source: str, rewrite: Rewrite | None) -> list[Definition]:
     tree = ast.parse(source)
-    return _walk_definitions(rewrite(tree) if rewrite else tree)
+    return _walk_definitions(rewrite(expand_unpacking(tree)) if rewrite else tree)
 
 
 def _walk_definitions(tree: ast.AST) -> list[Definition]:

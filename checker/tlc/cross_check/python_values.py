@@ -17,6 +17,7 @@ import numpy as np
 from precede.checker.core.code.classes import slots_of
 from precede.checker.imports.records import find_home
 from precede.checker.support.job_caches import per_job
+from precede.models.introspection import MAPPINGS
 from ..common.values import Symbol, Value, function, record
 
 
@@ -26,8 +27,8 @@ class DictItems(frozenset[Value]):
 
 def get_fields(value: Any) -> dict[str, Any]:
     """Return the fields of a named tuple, an object or a dict with strings as keys; else an empty dict."""
-    if isinstance(value, dict):
-        return value if all(type(key) is str for key in value) else {}
+    if isinstance(value, MAPPINGS):
+        return dict(value) if all(type(key) is str for key in value) else {}
     if isinstance(value, tuple):
         return dict(zip(getattr(value, "_fields", ()), value, strict=False))
     if isinstance(value, int | str | Enum):
@@ -57,7 +58,7 @@ def map_value(value: Any) -> Value:
         return DictItems(map_value((key, part)) for key, part in value.items() if map_value(part) != default)
     if parts := get_fields(value):
         return record(**{name: map_value(part) for name, part in parts.items()})
-    if isinstance(value, dict):
+    if isinstance(value, MAPPINGS):
         return DictItems(map(map_value, value.items()))
     if isinstance(value, set | frozenset):
         return frozenset(map(map_value, value))
@@ -84,7 +85,7 @@ def map_model_value(value: Any, *, keeps_dict_order: bool) -> Value:
     if isinstance(value, float | bytes):
         return repr(value)
     convert = partial(map_model_value, keeps_dict_order=keeps_dict_order)
-    if isinstance(value, dict):
+    if isinstance(value, MAPPINGS):
         pairs = tuple(map(convert, value.items()))
         return pairs if keeps_dict_order and not all(isinstance(key, str) for key, _ in pairs) else function(pairs)
     if parts := get_fields(value):

@@ -20,6 +20,7 @@ from typing import Any
 import numpy as np
 
 from precede.models import Message, Packet, Signal
+from precede.models.introspection import FROZEN_DICT, MAPPINGS
 from ...trusted.smt.terms import BOOL, INT, PROCESS
 from ...trusted.symexec.encoding.concrete import field_values
 from ...trusted.symexec.encoding.shapes import Entries, Fields, Fixed, Padded, Scalar, Shape, Vector, has_order
@@ -134,7 +135,7 @@ def _list_entries(shape: Entries, collection: Any) -> list[Any]:
     """Return the entries of a collection, in an order that does not depend on hashes."""
     if isinstance(collection, set | frozenset):
         return sorted(collection, key=partial(entry_key, shape))
-    return list(collection.items() if isinstance(collection, dict) else collection)
+    return list(collection.items() if isinstance(collection, MAPPINGS) else collection)
 
 
 def _with_items(old: Any, items: list[Any]) -> Any:
@@ -147,6 +148,8 @@ def _with_items(old: Any, items: list[Any]) -> Any:
 def _with_entries(shape: Entries, old: Any, entries: list[Any]) -> Any:
     """Return a collection of the same class as `old`. Of entries with one key, it has the last."""
     entries = list({entry_key(shape, entry): entry for entry in entries}.values())
+    if type(old) is FROZEN_DICT:
+        return FROZEN_DICT(entries)
     if isinstance(old, dict):
         new = copy(old)  # a defaultdict keeps its factory
         new.clear()
@@ -166,6 +169,8 @@ def _with_fields(old: Any, parts: list[Any]) -> Any:
         return tuple.__new__(type(old), parts)
     if isinstance(old, list):
         return parts
+    if type(old) is FROZEN_DICT:
+        return FROZEN_DICT(zip(sorted(old), parts, strict=True))
     if isinstance(old, dict | SimpleNamespace):
         new = copy(old)
         fields = new if isinstance(new, dict) else vars(new)
@@ -181,7 +186,7 @@ def _with_fields(old: Any, parts: list[Any]) -> Any:
 def estimate_size(shape: Shape | None, value: Any) -> int:
     """Estimate the number of value cells in the tables of a value, from the first item of each collection."""
     if isinstance(shape, Vector | Entries) and len(value):
-        first = next(iter(value.items() if isinstance(value, dict) else value))
+        first = next(iter(value.items() if isinstance(value, MAPPINGS) else value))
         cells_of_order = len(value) ** 2 // 4 if isinstance(shape, Entries) and has_order(shape) else 0
         return len(value) * estimate_size(shape.item, first) + cells_of_order
     if not isinstance(shape, Fields) or value is None or isinstance(shape.kind, Words):

@@ -12,10 +12,7 @@ from .values import describe
 
 NOT_RAISED = "the error is not raised"
 """The description of the proof obligation that a `raise` statement is never reached."""
-REPLACEMENTS = {
-    "frozendict": "use `dict` in its place",
-    "copy.replace": "use `dataclasses.replace` for a dataclass",
-}
+REPLACEMENTS = {"copy.replace": "use `dataclasses.replace` for a dataclass"}
 """Advice for the newer spellings of functions that are translated."""
 
 
@@ -42,8 +39,7 @@ def _library_bases(kind: type) -> list[type]:
 
 def unsupported_constant(value: Any) -> Unsupported:
     """Return the error for a global, or a literal, whose type has no translation."""
-    name = type(value).__name__
-    return UnsupportedName(f"a constant of type {name} is used", REPLACEMENTS.get(name, NOT_COVERED))
+    return UnsupportedName(f"a constant of type {type(value).__name__} is used", NOT_COVERED)
 
 
 def unsupported_declaration(node: ast.Global | ast.Nonlocal) -> Unsupported:

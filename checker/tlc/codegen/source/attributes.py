@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from precede.checker.core.code.declared_fields import declares_fields
 from precede.models import Model
+from precede.models.introspection import MAPPINGS
 from . import syntax as tla
 from .containers import get_field
 from .context import Context, Frame
@@ -97,7 +98,7 @@ def get_attribute(context: Context, owner: Value, name: str) -> Value:
         return from_python(getattr(constant, name))
     if name == "__class__":
         return context.call(to_static(type), [owner])
-    if any(name in type_.names and type_.cls is not dict for type_ in owner.type.alternatives):
+    if any(name in type_.names and type_.cls not in MAPPINGS for type_ in owner.type.alternatives):
         return get_field(owner, name)
     if owner.type.cls and issubclass(owner.type.cls, Enum) and name in ("name", "value"):
         return select_case(owner, [(member, getattr(member, name)) for member in owner.type.cls])

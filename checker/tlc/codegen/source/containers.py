@@ -10,6 +10,7 @@ import json
 from dataclasses import dataclass, replace
 from functools import partial
 
+from precede.models.introspection import MAPPINGS
 from . import syntax as tla
 from .datatypes import INT, NEVER, STR, Type, join, join_all, sequence_type, widen
 from .syntax import Expr, Name
@@ -81,7 +82,7 @@ def forget_names(value: Value) -> Value:
         return value
     if issubclass(value.type.cls, tuple):
         return build_collection(tuple, [*get_all_fields(value).values()])
-    if value.type.cls is not dict:
+    if value.type.cls not in MAPPINGS:
         raise Untranslatable(f"an object of the class {value.type.describe()} is used as a collection")
     return replace(value, type=widen(value.type))
 

@@ -8,6 +8,7 @@ from functools import reduce
 from typing import Any
 
 from precede.models import Message
+from precede.models.introspection import FROZEN_DICT, MAPPINGS
 
 MAX_ROUNDS = 12
 """Types that still grow after so many rounds of inference are taken to be recursive."""
@@ -85,10 +86,12 @@ class Type:
 NEVER, STATIC = Type("never"), Type("static")
 INT, BOOL, STR, NONE = Type("int", cls=int), Type("bool", cls=bool), Type("str", cls=str), Type("none", cls=type(None))
 MESSAGE = Type("record", (INT, INT, Type("set", (INT,), frozenset)), Message, Message._fields)
+IMMUTABLE = tuple(filter(None, (tuple, frozenset, FROZEN_DICT)))
+"""The collections for which an operator such as `|=` makes a new object."""
 
 
 def _is_frozen(cls: type) -> bool:
-    return issubclass(cls, tuple | frozenset) or getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
+    return issubclass(cls, IMMUTABLE) or getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
 
 
 def sequence_type(item: Type, cls: type = list, order: str = "") -> Type:
@@ -126,7 +129,7 @@ def widen(kind: Type) -> Type:
     """Forget the length of a tuple, or the keys of a dict that is used as a struct."""
     if kind.kind == "tuple":
         return sequence_type(kind.item, tuple)
-    return Type("dict", (STR, kind.item), dict) if kind.kind == "record" and kind.cls is dict else kind
+    return Type("dict", (STR, kind.item), kind.cls) if kind.kind == "record" and kind.cls in MAPPINGS else kind
 
 
 def _merge(first: Type, second: Type) -> Type | None:
@@ -143,5 +146,5 @@ def _merge(first: Type, second: Type) -> Type | None:
             return None
         others = tuple(second.parts[second.names.index(name)] for name in first.names)
     # The result keeps the class that can be changed in place, and any default.
-    base = second if first.cls in (tuple, frozenset) or (second.default and not first.default) else first
+    base = second if first.cls in IMMUTABLE or (second.default and not first.default) else first
     return replace(base, parts=tuple(map(join, first.parts, others)), order=max(first.order, second.order))

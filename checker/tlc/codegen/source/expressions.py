@@ -17,6 +17,7 @@ from types import GeneratorType
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.checker.prover.trusted.symexec.rewriting.trees import build_call
 from precede.models import Step
+from precede.models.introspection import MAPPINGS
 from . import operators
 from . import syntax as tla
 from .attributes import Method, Super, define_function, get_attribute, look_up, select_case, to_static
@@ -177,7 +178,7 @@ def _evaluate_boolean(context: Context, op: ast.boolop, operands: Sequence[ast.e
 def _evaluate_subscript(context: Context, node: ast.Subscript) -> Value:
     if not isinstance(node.slice, ast.Slice):
         owner, key = evaluate_all(context, [node.value, node.slice])
-        if owner.type == STATIC and isinstance(owner.constant, dict) and owner.constant and not key.is_constant:
+        if owner.type == STATIC and isinstance(owner.constant, MAPPINGS) and owner.constant and not key.is_constant:
             if hasattr(owner.constant, "__missing__"):
                 raise Untranslatable("a constant table has a default for missing keys", "use a plain dict")
             return select_case(key, [*owner.constant.items()])

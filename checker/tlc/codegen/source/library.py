@@ -22,6 +22,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from precede.models import Step
+from precede.models.introspection import FROZEN_DICT
 from . import operators
 from . import syntax as tla
 from .attributes import to_static
@@ -67,6 +68,12 @@ def build_dict(context: Context, source: Value | None = None, /, **fields: Value
         source = narrow_to(source, ("dict", "record"), "dict")
         return Value(source.expr, replace(source.type, cls=dict, default=None))
     return context.containers.build_dict(_map_items(context, source or build_collection(list, []), forget_names))
+
+
+def _freeze(build: Callable[..., Value], context: Context, /, *args: Value, **fields: Value) -> Value:
+    """Translate a constructor of a frozendict, given that of a dict."""
+    result = build(context, *args, **fields)
+    return replace(result, type=replace(result.type, cls=FROZEN_DICT))
 
 
 def _build_defaultdict(context: Context, factory: Value, source: Value | None = None) -> Value:
@@ -379,3 +386,5 @@ FUNCTIONS: dict[Any, Callable[..., Value | None]] = {
     itertools.product: _product,
     typing.cast: lambda context, cls, value: value,
 }
+if FROZEN_DICT:
+    FUNCTIONS |= {FROZEN_DICT: partial(_freeze, build_dict), FROZEN_DICT.fromkeys: partial(_freeze, _fill_keys)}

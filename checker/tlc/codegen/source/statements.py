@@ -18,7 +18,7 @@ from . import operators
 from . import syntax as tla
 from .attributes import define_function, look_up, to_static
 from .context import NO_VALUE, Context, Outcome, build_exit_test, fork, list_exits, map_exits
-from .datatypes import widen
+from .datatypes import IMMUTABLE, widen
 from .expressions import evaluate, evaluate_all, evaluate_bounds, evaluate_test, leave_out, try_out
 from .iterators import makes_iterator, require_prompt_use, require_single_use
 from .liveness import find_live_names
@@ -144,7 +144,7 @@ def _execute_augmented(context: Context, node: ast.AugAssign) -> None:
     old, operand = evaluate_all(context, [node.target, node.value])
     if special := operators.call_special(context, f"i{name}", old, operand):
         assign(context, node.target, special)
-    elif old.type.kind not in ("sequence", "set", "dict") or old.type.cls in (tuple, frozenset):
+    elif old.type.kind not in ("sequence", "set", "dict") or old.type.cls in IMMUTABLE:
         assign(context, node.target, operators.combine(context, name, old, operand))
     elif old.type.kind == "sequence" and name == "add":
         call_method(context, old, "extend", [operand], {})

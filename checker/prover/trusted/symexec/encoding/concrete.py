@@ -17,9 +17,10 @@ from typing import Any
 
 import numpy as np
 
+from precede.models.introspection import FROZEN_DICT, MAPPINGS
 from ...smt.terms import BOOL
 from ..introspection.classes import build_struct, field_names
-from ..values import LOGGER, EnumWord, KeyedStruct, Maybe, Opaque, SymTuple, Untracked, is_mutable
+from ..values import FROZEN, LOGGER, EnumWord, KeyedStruct, Maybe, Opaque, SymTuple, Untracked, is_mutable
 from .shapes import AnyOrder, Entries, Fields, Fixed, Padded, Scalar, Shape, Vector, sequence_class
 
 _COMMON_TYPES = frozenset({int, bool, tuple, list, dict, set, frozenset})
@@ -36,7 +37,8 @@ def to_immutable(value: Any, shape: Shape | None = None) -> Any:
         return AnyOrder(map(to_immutable, value))
     if isinstance(shape, Fields) and _is_struct_of(shape, value):
         parts = list(map(to_immutable, field_values(value), shape.parts))
-        return tuple(parts) if isinstance(value, dict | SimpleNamespace) else make_immutable_struct(type(value), parts)
+        is_keyed = isinstance(value, (*MAPPINGS, SimpleNamespace))
+        return tuple(parts) if is_keyed else make_immutable_struct(type(value), parts)
     return _freeze(value)
 
 
@@ -58,9 +60,9 @@ def _freeze(value: Any) -> Any:
     if isinstance(value, set | frozenset):
         return frozenset(map(to_immutable, value))
     # A nonempty dict whose keys are all strings is a struct, and becomes the tuple of its values below.
-    if isinstance(value, dict) and not (value and all(type(key) is str for key in value)):
+    if isinstance(value, MAPPINGS) and not (value and all(type(key) is str for key in value)):
         return FrozenDict(map(to_immutable, value.items()))
-    if isinstance(value, deque | dict | SimpleNamespace):
+    if isinstance(value, (deque, *MAPPINGS, SimpleNamespace)):
         return tuple(map(to_immutable, value if isinstance(value, deque) else field_values(value)))
     return make_immutable_struct(type(value), list(map(to_immutable, field_values(value))))
 
@@ -93,8 +95,8 @@ def field_values(value: Any) -> tuple[Any, ...]:
     """Return the items of a sequence, or the fields of a struct in the order of its shape."""
     if isinstance(value, (tuple, list)):
         return tuple(value)
-    if isinstance(value, dict | SimpleNamespace):
-        return tuple(item for _, item in sorted((value if isinstance(value, dict) else vars(value)).items()))
+    if isinstance(value, (*MAPPINGS, SimpleNamespace)):
+        return tuple(item for _, item in sorted((value if isinstance(value, MAPPINGS) else vars(value)).items()))
     return tuple(getattr(value, name) for name in field_names(type(value)))
 
 
@@ -128,12 +130,13 @@ def has_shape(shape: Shape | None, value: Any, processes: int) -> bool:
         return isinstance(value, tuple | list) and has_shape(vector, value[1:], processes)
     # The value must be of the class, or be its immutable form. A Counter or a defaultdict is a dict.
     kind = _real_class(shape)
-    is_immutable_form = type(value) in (tuple, frozenset, FrozenDict) and is_mutable(SymTuple(kind, ()))
+    has_other_form = kind is FROZEN_DICT or is_mutable(SymTuple(kind, ()))
+    is_immutable_form = type(value) in (tuple, frozenset, FrozenDict) and has_other_form
     if not (type(value) is kind or is_immutable_form or (kind is dict and isinstance(value, dict))):
         return False
     # A dict or a namespace is either a struct, whose keys must be the fields, or a collection of pairs (key, value).
-    if isinstance(value, dict | SimpleNamespace):
-        entries = value if isinstance(value, dict) else vars(value)
+    if isinstance(value, (*MAPPINGS, SimpleNamespace)):
+        entries = value if isinstance(value, MAPPINGS) else vars(value)
         if isinstance(shape, Fields) and entries.keys() != set(field_names(shape.kind)):
             return False
         value = value if isinstance(shape, Fields) else entries.items()
@@ -147,6 +150,8 @@ def has_shape(shape: Shape | None, value: Any, processes: int) -> bool:
 
 def _real_class(shape: Fields | Vector | Entries) -> Any:
     """Return the Python class of the values of this shape. A `KeyedStruct` stands in for a dict with string keys."""
+    if isinstance(shape, Entries) and shape.variant == FROZEN:
+        return FROZEN_DICT
     return sequence_class(shape) or (vars(shape.kind)["real"] if issubclass(shape.kind, KeyedStruct) else shape.kind)
 
 

@@ -13,6 +13,7 @@ from itertools import combinations
 from typing import Any
 
 from precede.checker.support.job_caches import per_job
+from precede.models.introspection import MAPPINGS
 from ...smt.evaluation import Interpretation, Tables, compile_enumerator
 from ...smt.terms import BOOL, GROUP, PROCESS, Definitions, Symbol, Term, from_bitmask, to_bitmask
 from ..values import Maybe, Words
@@ -111,7 +112,7 @@ def _compile_entries(shape: Entries, path: str, sorts: tuple[str, ...]) -> _Writ
     def write(value: Any, tables: Tables, at: tuple[int, ...]) -> None:
         if not (value := to_plain(value)):
             return
-        entries = value.items() if isinstance(value, dict) else value
+        entries = value.items() if isinstance(value, MAPPINGS) else value
         table = tables.setdefault(present, {})
         for item in entries:
             key = at + _read_key(scalars, item)

@@ -1,4 +1,4 @@
-"""The prover's symbolic versions of `range`, `dict.fromkeys`, `OrderedDict`, `Counter` and `defaultdict`.
+"""The prover's symbolic versions of `range`, `fromkeys`, `frozendict`, `OrderedDict`, `Counter` and `defaultdict`.
 
 Where the numbers of a range are evidently those of the processes, up to a constant, its bound variable is a process, as
 in the vectors that the numbers will index. A Counter or a defaultdict has a `Default`, which describes a missing key.
@@ -42,6 +42,16 @@ def make_ordered_dict(evaluator: Evaluator, source: Value = EMPTY_TUPLE, /) -> S
     # From now on `==` on dicts is refused, since it would compare the order of two OrderedDicts.
     evaluator.translation.look_alikes.add(OrderedDict)
     return to_dict(evaluator, source)
+
+
+def make_frozen_dict(evaluator: Evaluator, source: Value = EMPTY_TUPLE, /) -> SymCollection:
+    """Evaluate `frozendict(source)`."""
+    return sym.with_default(to_dict(evaluator, source), sym.FROZEN)
+
+
+def frozen_dict_from_keys(evaluator: Evaluator, keys: Value, value: Value = None, /) -> Value:
+    """Evaluate `frozendict.fromkeys(keys, value)`."""
+    return make_frozen_dict(evaluator, dict_from_keys(evaluator, keys, value))
 
 
 def make_counter(evaluator: Evaluator, source: Value = EMPTY_TUPLE, /) -> SymCollection:

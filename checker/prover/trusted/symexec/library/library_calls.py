@@ -30,12 +30,13 @@ import numpy as np
 
 from precede.checker.core.code.declared_fields import is_attrs_class
 from precede.checker.core.code.reach import CACHED_FUNCTION
+from precede.models.introspection import FROZEN_DICT
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
 from ..evaluator import Evaluator
-from ..introspection.classes import field_names, is_dict_struct, is_struct
+from ..introspection.classes import field_names, has_fixed_keys, is_struct
 from ..operations.collection_methods import make_deque
 from ..operations.copying import deep_copy, shallow_copy
 from ..operations.dicts import to_dict
@@ -44,11 +45,19 @@ from ..operations.operators import operator_handler
 from ..operations.sizes import sum_items
 from ..operations.structs import bind_arguments, construct_struct, make_keyed_struct, replace_declared_fields
 from ..rewrite_advice import unsupported_call
-from ..values import MISSING, SymTuple, Value
+from ..values import MISSING, Value
 from ..values.scopes import OneShotIterator, StarArgument
 from . import iterators
 from .caches import call_cached
-from .constructors import dict_from_keys, make_counter, make_defaultdict, make_ordered_dict, make_range
+from .constructors import (
+    dict_from_keys,
+    frozen_dict_from_keys,
+    make_counter,
+    make_defaultdict,
+    make_frozen_dict,
+    make_ordered_dict,
+    make_range,
+)
 from .heap_queues import call_heapq
 from .iterators import chain_items, product_pairs, reduce_by_loop, reverse_items, transpose_rows, zip_items
 from .numpy_functions import NUMPY_FUNCTIONS, call_numpy, is_numpy_function, require_no_numpy_booleans
@@ -56,6 +65,7 @@ from .printing import LOGGING_METHODS, call_logging, print_values
 from .reflection import call_getter, get_attribute, is_instance, make_getter, type_of
 
 _HEAPQ_FUNCTIONS = (heapq.heapify, heapq.heappush, heapq.heappop)
+_DICTS = (dict, FROZEN_DICT) if FROZEN_DICT else (dict,)
 
 
 def call_library(evaluator: Evaluator, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
@@ -74,10 +84,10 @@ def call_library(evaluator: Evaluator, function: Value, args: list[Value], keywo
         return evaluator.call(dict, args, keywords)
     if is_struct(function):
         return construct_struct(evaluator, function, args, keywords)
-    if function in (dict, SimpleNamespace) and keywords and not args:
+    if function in (*_DICTS, SimpleNamespace) and keywords and not args:
         return make_keyed_struct(keywords, function)
-    if function is dict and len(args) == 1 and isinstance(args[0], SymTuple) and is_dict_struct(args[0].kind):
-        return make_keyed_struct(dict(zip(field_names(args[0].kind), args[0].items, strict=True)) | keywords)
+    if _is_among(function, _DICTS) and len(args) == 1 and has_fixed_keys(args[0]):
+        return make_keyed_struct(dict(zip(field_names(args[0].kind), args[0].items, strict=True)) | keywords, function)
     if type(function) is MethodDescriptorType and args and sym.is_a(args[0], function.__objclass__):
         return _call_through_class(evaluator, function.__name__, args, keywords)
     if isinstance(function, operator.itemgetter | operator.attrgetter) and len(args) == 1 and not keywords:
@@ -208,6 +218,8 @@ BUILTINS: dict[Any, Callable[..., Value]] = {
     str: lambda evaluator, x, /: evaluator.format_values([x]),
     repr: lambda evaluator, x, /: evaluator.format_values([x]),
 }
+if FROZEN_DICT:
+    BUILTINS |= {FROZEN_DICT: make_frozen_dict, vars(FROZEN_DICT)["fromkeys"]: frozen_dict_from_keys}
 KEYWORDS: dict[Any, set[str]] = {
     deque: {"maxlen"},
     max: {"key", "default"},

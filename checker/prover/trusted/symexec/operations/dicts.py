@@ -234,7 +234,7 @@ def dict_item(evaluator: Evaluator, mapping: Value, key: Value) -> Value:
         if type(key) is str and key in field_names(mapping.kind):
             return mapping.items[field_names(mapping.kind).index(key)]
         mapping = with_all_keys(evaluator, mapping)
-    if mapping.default:
+    if mapping.default not in (None, sym.FROZEN):
         return _item_or_default(evaluator, mapping, key)
     cases = lookup_key(mapping, key)
     has_key = smt.or_(*(test for test, _ in cases))

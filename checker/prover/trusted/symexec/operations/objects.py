@@ -41,6 +41,8 @@ def set_attribute(evaluator: Evaluator, owner: Value, name: str, value: Value) -
 
 def write_heap_var(evaluator: Evaluator, target: Value, part: int, value: Value, how: str) -> None:
     """Store a value as field number `part` of the struct `target`, or as the CONTENTS of a collection."""
+    if sym.is_frozen_dict(target):
+        raise Unsupported("a frozendict is changed in place", "build a new one, as in `clock | {k: t}`")
     # An iterator or a lambda would read variables at a later time, when they may have changed.
     require_eager(sym.tuple_of(value))
     if isinstance(value, sym.Transient):

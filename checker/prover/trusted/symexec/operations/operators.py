@@ -98,10 +98,11 @@ def _combine_dicts(evaluator: Evaluator, op: type[ast.operator], a: SymCollectio
     if op in COUNTER_OPERATORS and is_counter(a) and is_counter(b):
         return _combine_counters(evaluator, COUNTER_OPERATORS[op], a, b)
     if op is ast.BitOr:
-        # The result is a defaultdict if either operand is one, unless the left one is an OrderedDict.
+        # The result is a defaultdict if either operand is one, unless the left one is an OrderedDict or a frozendict.
         if evaluator.translation.uses_ordered_dicts and is_defaultdict(b) and not is_defaultdict(a):
             raise Unsupported("| joins a defaultdict to what may be an OrderedDict")
-        default = next((x.default for x in (a, b) if is_defaultdict(x)), None)
+        defaults = (x.default for x in (a, b) if is_defaultdict(x))
+        default = sym.FROZEN if sym.is_frozen_dict(a) else next(defaults, None)
         return sym.with_default(merge_dicts(evaluator, to_dict(evaluator, a), to_dict(evaluator, b)), default)
     return None
 

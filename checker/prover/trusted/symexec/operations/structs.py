@@ -9,6 +9,7 @@ has generated is imitated.
 
 from __future__ import annotations
 
+from types import SimpleNamespace
 from typing import Any
 
 from precede.checker.core.code.classes import user_method
@@ -130,7 +131,7 @@ def replace_tuple_fields(struct: Value, /, **changes: Value) -> SymTuple:
 
 def make_keyed_struct(fields: dict[str, Value], real: type = dict) -> SymTuple:
     """Build a dict whose keys are fixed strings, or a SimpleNamespace, as a struct. `real` is its class in Python."""
-    require_ordinary_fields("a SimpleNamespace", () if issubclass(real, dict) else fields)
+    require_ordinary_fields("a SimpleNamespace", fields if real is SimpleNamespace else ())
     names = tuple(sorted(fields))
     return SymTuple(keyed_struct(names, real), tuple(fields[name] for name in names))
 

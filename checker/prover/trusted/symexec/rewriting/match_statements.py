@@ -19,6 +19,7 @@ import builtins
 from collections import deque
 from typing import Any
 
+from precede.models.introspection import MAPPINGS
 from .trees import NoMatch, build_assignment, build_call, build_constant, build_read
 
 _SEQUENCES = (tuple, list, range, deque)
@@ -73,7 +74,7 @@ def _pattern_test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.st
         case ast.MatchMapping(keys, parts, None) if all(isinstance(key, ast.Constant) for key in keys):
             has_keys = [ast.Compare(key, [ast.In()], [subject]) for key in keys]
             items = _part_tests(parts, [_item(subject, key) for key in keys], bindings)
-            return _all_of(build_call(isinstance, subject, dict), *has_keys, *items)
+            return _all_of(build_call(isinstance, subject, MAPPINGS), *has_keys, *items)
         # For these built-in classes, the one positional pattern matches the whole subject.
         case ast.MatchClass(ast.Name("int" | "tuple" | "list" | "dict") as kind, [whole], [], []):
             is_builtin = build_call(_is_builtin_instance, subject, kind, getattr(builtins, kind.id))

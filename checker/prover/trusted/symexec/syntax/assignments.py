@@ -157,7 +157,8 @@ def _apply_operator(evaluator: Evaluator, old: Value, op: type[ast.operator], so
     # It is not known whether these change in place: an iterator, a slice, or a collection whose class varies.
     if isinstance(old, sym.Transient) or sym.is_a(old, sym.Mixed):
         raise Unsupported(f"{sym.describe(old)} is changed in place")
-    if in_place := sym.is_a(old, *sym.MUTABLE_COLLECTIONS) or isinstance(old, sym.Unreadable):
+    is_changeable = sym.is_a(old, *sym.MUTABLE_COLLECTIONS) and not sym.is_frozen_dict(old)
+    if in_place := is_changeable or isinstance(old, sym.Unreadable):
         change_by_operator(evaluator, old, op, operand)
         new = evaluator.resolve(old)
     elif method := own_method(old, IN_PLACE_OPERATORS.get(op, "")):

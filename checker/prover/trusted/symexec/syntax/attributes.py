@@ -19,6 +19,7 @@ from precede.checker.core.code.classes import is_descriptor, user_method
 from precede.checker.core.code.declared_fields import declares_fields
 from precede.checker.core.code.reach import CACHED_FUNCTION
 from precede.models import Model
+from precede.models.introspection import FROZEN_DICT
 from .. import values as sym
 from ..errors import Unsupported
 from ..evaluator import Evaluator
@@ -64,6 +65,8 @@ def get_member(evaluator: Evaluator, owner: Value, name: str) -> Value:
 
 def _symbolic_attribute(evaluator: Evaluator, owner: Value, name: str) -> Value:
     """Evaluate `owner.name` for a struct or a collection; else MISSING. A built-in method is bound by its name."""
+    if sym.is_frozen_dict(owner) and name not in vars(FROZEN_DICT):
+        return MISSING
     if has_fixed_keys(owner):  # it is represented as a struct, but has only the attributes of a dict
         return BoundMethod(name, owner) if name in vars(dict) else MISSING
     if name in ("total", "subtract") and is_counter(owner):

@@ -47,6 +47,7 @@ from .formulas import (
 )
 from .merging import merge, merge_cases
 from .representation import (
+    FROZEN,
     ITERABLE_ONLY,
     LOGGER,
     MISSING,
@@ -82,6 +83,7 @@ from .representation import (
     is_a,
     is_array,
     is_boolean,
+    is_frozen_dict,
     is_integer,
     is_mutable,
     is_ordered,

@@ -18,6 +18,7 @@ from types import ModuleType
 from typing import Any
 
 from precede.models import Model
+from precede.models.introspection import FROZEN_DICT
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
@@ -63,6 +64,8 @@ def _convert_constant(value: Any) -> Value:
     if kind in (frozenset, set, dict):
         items = value.items() if kind is dict else value
         return SymCollection(kind, tuple(sym.Branch.single(_convert_constant(item)) for item in items))
+    if kind is FROZEN_DICT:
+        return sym.with_default(_convert_constant(dict(value)), sym.FROZEN)
     if callable(value) and not isinstance(value, str):
         return value
     raise unsupported_constant(value)

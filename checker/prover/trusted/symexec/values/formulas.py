@@ -12,7 +12,7 @@ objects, Unsupported is raised.
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import combinations, compress, product
 from types import FunctionType
@@ -130,7 +130,7 @@ def to_bool(value: Value) -> Term:
     if sym.is_array(value):
         raise Unsupported("an array is used as a truth value")
     # Merely reading a defaultdict adds keys, which the formulas do not record. (`default` is set for a Counter too.)
-    if isinstance(value, SymCollection) and value.default and value.default.kind is not Counter:
+    if isinstance(value, SymCollection) and value.default and value.default.kind is defaultdict:
         raise Unsupported("a defaultdict is tested for being empty")
     if value is None or isinstance(value, str | SymString):  # None is false, like the empty string
         return smt.not_(strings_equal(value or "", ""))
@@ -209,9 +209,12 @@ def _require_plain_equality(a: Value, b: Value) -> None:
         raise Unsupported(f"{sym.describe(a)} is compared with {sym.describe(b)} by identity or by __eq__")
     if sym.is_array(a) or sym.is_array(b):
         raise Unsupported("an array is compared as a part of another value")
+    # The two classes of structs would count as different, although Python compares their items.
+    if all(isinstance(x, SymTuple) for x in (a, b)) and sym.is_frozen_dict(a) != sym.is_frozen_dict(b):
+        raise Unsupported(f"{sym.describe(a)} is compared with {sym.describe(b)} as a whole")
     # An OrderedDict is represented as a plain dict, so in a model that creates one, any dict may be one.
     may_be_ordered = active_translation().uses_ordered_dicts and is_a(a, dict) and is_a(b, dict)
-    if may_be_ordered or any(isinstance(x, SymCollection) and x.default for x in (a, b)):
+    if may_be_ordered or any(isinstance(x, SymCollection) and x.default not in (None, sym.FROZEN) for x in (a, b)):
         raise Unsupported(f"{sym.describe(a)} is compared with {sym.describe(b)} as a whole")
 
 

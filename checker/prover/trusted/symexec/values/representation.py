@@ -17,6 +17,7 @@ import numpy as np
 
 from precede.checker.core.code.declared_fields import is_frozen
 from precede.checker.core.code.provenance import find_module
+from precede.models.introspection import FROZEN_DICT
 from ...smt import terms as smt
 from ...smt.terms import BOOL, FALSE, MEMBER, PROCESS, TRUE, Term
 from ..errors import FieldIsUsed, Unsupported
@@ -55,13 +56,17 @@ class Origin(NamedTuple):
 
 
 class Default(NamedTuple):
-    """What a dict gives for a missing key. `kind` is Counter or defaultdict.
+    """What a dict gives for a missing key. `kind` is Counter or defaultdict; or frozendict, which gives nothing.
 
     `value` is the term 0 or False, the class of an empty collection, the Default of a nested dict, or a `PerProcess`.
     """
 
     kind: type
     value: Any
+
+
+FROZEN = Default(FROZEN_DICT, None)
+"""The mark of a frozendict, which is represented as a dict that no code may change."""
 
 
 class PerProcess(NamedTuple):
@@ -275,6 +280,13 @@ def is_mutable(value: Value) -> bool:
         return True
     is_prover_class = value.kind is object or find_module(value.kind).startswith("precede.checker.")
     return not (is_frozen(value.kind) or is_prover_class or issubclass(value.kind, tuple))
+
+
+def is_frozen_dict(value: Value) -> bool:
+    """Return whether the value is a frozendict, with any keys or with fixed strings as keys."""
+    if isinstance(value, SymTuple):
+        return issubclass(value.kind, KeyedStruct) and vars(value.kind)["real"] is FROZEN_DICT
+    return isinstance(value, SymCollection) and value.default == FROZEN
 
 
 def origins_of(value: Value) -> tuple[Origin, ...]:
