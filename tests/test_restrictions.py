@@ -193,7 +193,8 @@ def test_a_comparison_names_a_variable_that_changes_only_in_long_runs():
 
 
 def test_a_proof_lists_its_restrictions():
-    assert stated(precede.prove("null", property="Delivery"), 1) == [ONLY_DELIVERY]
+    left_out = "CausalOrder, Integrity and SendProgress were not checked"
+    assert stated(precede.prove("null", property="Delivery"), 1) == [left_out]
 
 
 @needs_java

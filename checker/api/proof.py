@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -61,7 +61,7 @@ class ProveOptions:
         ProblemOptions,
         "properties",
         help="A property to prove, or path.py:name for your own; may be repeated. CausalOrder is added if the model "
-        "claims it.  [default: what the model claims]",
+        "claims it.  [default: what the model claims, and Integrity and SendProgress unless it waives them]",
     )
     hints: tuple[Property, ...] = option(
         (),
@@ -135,9 +135,7 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None, *, ma
     if options.formulas and problem.bounds.self_addressed != "forbidden":
         raise UsageError("--formulas has no notation for a proof with messages to oneself; --smt2 writes its formulas")
     hints = load_hints(problem, options.hints)
-    checked = problem if options.properties else add_implied_properties(problem)
-    problem = replace(problem, checks_senders=checked.checks_senders)
-    also_sought = [item for item in checked.properties if item not in problem.properties]
+    problem = problem if options.properties else add_implied_properties(problem)
     if options.smt2 is not None:
         prepare_folder(options.smt2)
     if progress and (refusal := find_unprovable([*problem.properties, *hints])):
@@ -150,13 +148,13 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None, *, ma
             problem, hints, seeds=options.seeds, effort=options.effort, seconds=seconds,
             on_text=text_callback(progress), may_lower_sends=options.sends is None, keep_induction=True,
             tests_refused=True, has_default_bound=options.sends is None and processes == DEFAULT_PROCESSES,
-            takes_samples=True, also_sought=also_sought,
+            takes_samples=True,
         )  # fmt: skip
         explain_outcome(outcome, hints, flags, formulas=options.formulas)
         if not problem.calls.model.direct and outcome.verdict != Verdict.PROVED:
             from precede.checker.prover.invariants.rule.driver import prove_rule
 
-            prove_rule(outcome, hints, options.effort, seconds, text_callback(progress), flags, also_sought)
+            prove_rule(outcome, hints, options.effort, seconds, text_callback(progress), flags)
         return outcome
 
     with use_workers(options.workers), exclusive_solver(), hinting_at_self_messages(problem):

@@ -20,7 +20,7 @@ from .result import HeaderResult
 
 PROOF_SENDS = 2
 """The bound of the prover's own searches. It is small, since larger ones have been made by then."""
-MAY_BLOCK = "`send` may refuse a message as far as the prover can tell, and no proof covers SendProgress"
+MAY_BLOCK = "`send` may refuse a message as far as the prover can tell"
 """Why a proof does not count: a model that never sends again would satisfy all other properties."""
 
 

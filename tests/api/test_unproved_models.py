@@ -72,7 +72,7 @@ def test_a_slip_beyond_the_bound_gets_a_short_run_and_a_line(
 @pytest.mark.samples
 def test_after_an_early_violation_of_delivery_causal_order_is_still_proved():
     theorem = prove(f"{SLIPS}:SkipsTenth", seeds=1)
-    assert (theorem.exit_code, theorem.result.verdicts) == (11, {"CausalOrder": "proved", "Delivery": "violated"})
+    assert (theorem.exit_code, theorem.result.violated) == (11, ["Delivery"]) and "CausalOrder" in theorem.result.proved
     assert theorem.invariant and theorem.trace_length == 19  # 10 sends and 9 receipts
 
 
@@ -82,7 +82,7 @@ def test_an_early_violation_of_delivery_hides_none_of_causal_order(monkeypatch):
     monkeypatch.setattr(Searches, "_search_larger_bounds", lambda *_: None)
     theorem = prove(f"{SLIPS}:TwoFaults")
     assert (theorem.exit_code, theorem.result.trace.violation.property) == (12, "CausalOrder")
-    assert theorem.result.verdicts == {"CausalOrder": "violated", "Delivery": "violated"}
+    assert sorted(theorem.result.violated) == ["CausalOrder", "Delivery"]
 
 
 @pytest.mark.samples

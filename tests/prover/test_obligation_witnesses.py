@@ -42,6 +42,7 @@ from tests.common.support.obligation_kinds import find_kind, list_kinds, record_
 pytestmark = pytest.mark.every_change
 
 ORDER, FIFO, DELIVERY, NO_DELAY, INTEGRITY = "CausalOrder", "FifoOrder", "Delivery", "NoNeedlessDelay", "Integrity"
+PROGRESS = "SendProgress"
 QUEUE = {"channel": "fifo-delivery"}
 CUT = {"crashes": 1, "partial_sends": True}
 BY_GUARD = Plan(FifoBy.GUARD)
@@ -81,6 +82,7 @@ with_self = partial(Witness, SelfNetworkConditions, translate=translate_protocol
 order_free = partial(Witness, OrderFreeConditions, translate=translate_protocol)
 RAISERS = (models.RaisesInStart, models.RaisesInSend, models.RaisesInReceive)
 SETTERS = (models.SetsInStart, models.SetsInSend, models.SetsInReceive)
+CLOCKED = given.CLOCKS + given.ALL_TRANSMITTED + given.NONE_HELD
 IDLERS = (models.NeverSends, models.NeverDelivers)
 
 WITNESSES = {
@@ -100,6 +102,7 @@ WITNESSES = {
             *(base(model, ORDER, NO_PAST, "raises") for model in RAISERS),
             base(models.RaisesIfEarly, ORDER, given.COUNTS_PAST, "raises"),
         ],
+        "SEND_IS_ACCEPTED": [base(models.Once, PROGRESS, NO_PAST)],
         "goal, conjunct.text": [base(models.SetsOnCopy, given.COPY_HAS_ZERO, NO_PAST)],
         "at_step(step": [base(model, given.VALUE_IS_ZERO, NO_PAST) for model in SETTERS],
         "no send": [base(models.NeverSends, ORDER, NO_PAST, "vacuous")],
@@ -125,6 +128,7 @@ WITNESSES = {
             *(weak(model, DELIVERY, truth="raises") for model in RAISERS),
             weak(models.RaisesIfEarly, FIFO, given.COUNTS_DELIVERIES, "raises", BY_GUARD),
         ],
+        "SEND_IS_ACCEPTED": [weak(models.Once, PROGRESS)],
         "depends_on is 0": [weak(models.DependsOnFuture, DELIVERY, truth="depends on no event")],
         "conjunct.text": [
             *(weak(model, given.VALUE_IS_ZERO) for model in SETTERS),
@@ -156,6 +160,11 @@ WITNESSES = {
         "smt.FALSE, text": [ghost(models.AwaitsLaterSignal, DELIVERY, given.COPY_IS_THIRD, **QUEUE)],
         "the oldest packet": [ghost(models.RefusesWithToken, DELIVERY, NO_PAST)],
         "EARLIER_TAKEN": [ghost(models.Refuses, DELIVERY, NO_PAST)],
+        "SEND_IS_ACCEPTED": [ghost(models.Once, PROGRESS, NO_PAST)],
+        "is never lost": [ghost(models.LosesToken, PROGRESS, given.CLOCKS)],
+        "token never waits": [ghost(models.RefusesToken, PROGRESS, given.CLOCKS)],
+        "the next process": [ghost(models.WithholdsToken, PROGRESS, given.CLOCKS)],
+        "may send": [ghost(models.WastesToken, PROGRESS, given.CLOCKS)],
         "conserved": [
             ghost(models.CopiesToken, given.ONE_TOKEN, NO_PAST),
             ghost(models.SetsInSend, given.ALL_ARE_ZERO, NO_PAST),
@@ -217,6 +226,12 @@ WITNESSES = {
         ],
         "at_sender": [network(models.SkipsDestination, DELIVERY, ONE_MESSAGE + given.NONE_HELD)],
         "each internal step": [network(models.Spins, DELIVERY, BUFFERED)],
+    },
+    "network/send_conditions": {
+        "SEND_IS_ACCEPTED": [network(models.Once, PROGRESS, UNBUFFERED, crashes=1)],
+        "rendezvous": [network(models.RefusesRendezvous, PROGRESS, CLOCKED, channel="rendezvous")],
+        "a signal never waits": [network(models.RefusesRelease, PROGRESS, CLOCKED + given.RELEASED)],
+        "SEND_AT_REST": [network(models.Once, PROGRESS, UNBUFFERED)],
     },
     "network/crash_conditions": {
         "a packet never waits": [

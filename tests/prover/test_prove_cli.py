@@ -52,7 +52,7 @@ def prove(capsys):
 
 def test_vector_clocks_are_proved_with_a_readable_invariant(prove):
     found = prove("bss")
-    assert (found["verdict"], found["exit_code"], len(found["properties"])) == ("proved", 0, 3)
+    assert (found["verdict"], found["exit_code"], len(found["properties"])) == ("proved", 0, 5)
     assert [fact["text"] for fact in found["invariant"]] == [
         "V[k] is the count of known messages of k",
         "control[k] is the count of earlier messages of k (counting the packet's own too)",
@@ -147,7 +147,7 @@ def test_nothing_is_proved_until_the_checks_that_could_withdraw_it_have_ended(pr
 def test_a_stop_after_the_proof_says_that_the_proof_stands(monkeypatch, capsys):
     monkeypatch.setattr(Searches, "finish_long_runs", time_out)
     assert run(["prove", "bss"]) == 0
-    assert "the proof stands, but the search for a blocked sender is incomplete: the time" in capsys.readouterr().out
+    assert "the proof stands, but its tests in long runs are incomplete: the time" in capsys.readouterr().out
 
 
 def test_code_outside_the_subset_is_named_by_its_line(prove):

@@ -44,7 +44,7 @@ LARGEST = {own.Clairvoyant: 4}
 @sweep
 def test_gk_is_proved_with_a_readable_invariant():
     found = prove("gk", sends=2, seeds=1)
-    assert found.proved and list(found.properties) == ["CausalOrder", "Delivery"], found
+    assert found.proved and list(found.properties) == ["CausalOrder", "Delivery", "Integrity", "SendProgress"], found
     assert "PREV[k][d] is the count of awaited messages of k to d" in str(found)
     assert "a barrier is each send of a process i with Max(depends_on, pending) > MCV[i]" in str(found)
     assert found.values > 10_000 and found.explored == 582
@@ -197,4 +197,4 @@ def test_the_induction_fails_for_a_bug_that_no_short_run_shows(model, reason):
 @sweep
 def test_fifo_broadcast_is_proved_with_a_defaultdict():
     found = prove(f"{CASES}/rules/direct_fifo.py:DirectFifo", sends=2, seeds=1)
-    assert found.proved and list(found.properties) == ["FifoOrder", "Delivery"], found
+    assert found.proved and list(found.properties) == ["FifoOrder", "Delivery", "Integrity", "SendProgress"], found

@@ -204,7 +204,7 @@ def test_the_rule_of_a_loop_with_several_results_is_proved_once_each_has_its_tes
             return BUFFER
         """
     result = prove(replace_code("drop_old.py", "for k in mine", "return ACCEPT", code, tmp_path), sends=2, seeds=1)
-    assert result.proved or result.rule["proved"] == ["CausalOrder", "Delivery"], result
+    assert result.proved or result.rule["proved"] == list(result.properties), result
 
 
 @pytest.mark.slow

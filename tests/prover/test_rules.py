@@ -30,6 +30,7 @@ from tests.common.support.model_proofs import has_late_counterexample, record_un
 CASES = Path(__file__).parents[1] / "cases" / "prove" / "rules"
 SPELLINGS = re.findall(r"^class (\w+)\((?!Model|NamedTuple)", (CASES / "loops.py").read_text(), re.MULTILINE)
 CAUSAL, FIFO = ["CausalOrder", "Delivery"], ["FifoOrder", "Delivery"]
+IMPLIED = ["Integrity", "SendProgress"]
 PARTIAL_PROOFS = {
     "small.py:Drop": (["CausalOrder"], f"^no proof of Delivery: .*small.py, line 10 that {IS_KEPT}"),
     "variants.py:PerPeer": ([], "^no rule could be separated"),
@@ -62,7 +63,7 @@ def test_the_rule_of_a_textbook_model_is_proved_and_the_model_is_not(name):
     result = prove(f"{CASES}/{name}", sends=2, seeds=1)
     rule, text = result.rule, str(result)
     assert result.exit_code in (3, 150) and not result.proved and not result.invariant
-    assert rule["proved"] == (FIFO if "fifo" in name else CAUSAL) and rule["invariant"], result
+    assert rule["proved"] == [*(FIFO if "fifo" in name else CAUSAL), *IMPLIED] and rule["invariant"], result
     assert rule["agrees"] and rule["agrees_within"] == {"processes": 3, "sends": 2} and rule["long_runs"]
     assert text.splitlines()[1].startswith("the delivery rule is proved for any number of processes and broadcasts")
     assert "Integrity was not checked" not in text

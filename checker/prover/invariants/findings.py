@@ -11,8 +11,7 @@ from typing import TYPE_CHECKING
 
 from precede.checker.core.job_result import Judgement
 from precede.checker.core.problem import Problem
-from precede.checker.core.properties import property_name
-from precede.checker.core.property_records import CAUSAL_ORDER
+from precede.checker.core.property_records import CAUSAL_ORDER, SEND_PROGRESS
 from precede.checker.core.result import Result, SendingReport
 from precede.checker.core.trace import Trace
 from precede.checker.search.beyond.result import Samples
@@ -27,6 +26,7 @@ from ..trusted.assumptions import (
     FINITE_PAST_LEMMA,
     GENERAL_HYPOTHESES,
 )
+from ..trusted.requirements import list_goals
 from ..trusted.symexec.errors import Unsupported
 from ..trusted.theories.theory import LIVENESS, Condition, Conjunct
 from ..trusted.verdict import decide_verdict
@@ -93,7 +93,6 @@ class ProofFindings(Judgement):
     calls: int = 0  # calls of the model in which the formulas were compared with Python
     values: int = 0  # values compared in those calls
     uncompared: list[tuple[str, int]] = field(default_factory=list)  # (file, line) of the branches that none has taken
-    unchecked: list[str] = field(default_factory=list)  # the default properties that are neither proved nor searched
 
     @property
     def trace_length(self) -> int | None:
@@ -103,7 +102,9 @@ class ProofFindings(Judgement):
     @property
     def evaluated(self) -> Counter[str]:
         """For each property, the instances that could have violated it: within the bound, and in the long runs."""
-        return self.evaluated_within_bound + (self.long_runs.evaluated if self.long_runs else Counter())
+        # A check that meets no refusal does not look for blocked senders. Each send of a run is an instance then.
+        sends = Counter({SEND_PROGRESS.name: self.sending.reached or 0} if self.sending else {})
+        return (self.evaluated_within_bound | sends) + (self.long_runs.evaluated if self.long_runs else Counter())
 
     @property
     def warnings(self) -> list[str]:
@@ -113,7 +114,7 @@ class ProofFindings(Judgement):
     @property
     def names(self) -> list[str]:
         """The properties that were to be proved."""
-        return [property_name(p) for p in self.question.properties]
+        return list_goals(self.question)
 
     @property
     def global_sends(self) -> int:

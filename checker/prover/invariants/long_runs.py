@@ -11,13 +11,13 @@ from typing import Any
 from precede.checker.core.bounds import MAX_FAULTS
 from precede.checker.core.limits import Limits
 from precede.checker.core.problem import Problem
-from precede.checker.core.properties import property_name
 from precede.checker.search.beyond.result import Samples
 from precede.checker.search.beyond.sampling import Sampling
 from precede.checker.support.errors import ModelError
 from precede.checker.support.progress import counted
 from precede.checker.support.signals import stop_listener
 from precede.checker.support.stop_reason import raise_if_interrupted
+from ..trusted.requirements import list_goals
 
 
 class LongRuns:
@@ -37,8 +37,8 @@ class LongRuns:
     def start(self, problem: Problem) -> Sampling:
         """Return a sampling that covers the problem's properties. A new one begins on a second processor."""
         for earlier, sampling in self._samplings:
-            is_same = earlier.calls.model is problem.calls.model and earlier.checks_senders >= problem.checks_senders
-            if is_same and set(_list_names(problem)) <= set(_list_names(earlier)) and not sampling.samples.has_failed:
+            is_same = earlier.calls.model is problem.calls.model
+            if is_same and set(list_goals(problem)) <= set(list_goals(earlier)) and not sampling.samples.has_failed:
                 return sampling
         if problem.bounds.crashes:  # a theorem is about any number of them
             problem = replace(problem, bounds=replace(problem.bounds, crashes=MAX_FAULTS))
@@ -70,10 +70,6 @@ class LongRuns:
         """End the workers."""
         for _, sampling in self._samplings:
             sampling.close()
-
-
-def _list_names(problem: Problem) -> list[str]:
-    return list(map(property_name, problem.properties))
 
 
 def format_long_runs(samples: Samples) -> Iterator[str]:

@@ -15,7 +15,7 @@ from dataclasses import replace
 from rich.text import Text
 
 from precede.checker.core.departures import describe_departures, readings_suffix
-from precede.checker.core.property_records import CAUSAL_ORDER
+from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY, SEND_PROGRESS
 from precede.checker.core.result import describe_unchecked
 from precede.checker.render import report
 from precede.checker.render.report import (
@@ -50,6 +50,8 @@ COMMON_NOTES = {
     REQUIRED: f'a message to d is "{REQUIRED}" until its delivery at d, or a later message to d, is in the causal past'
 }
 """The footnotes that any proof may need, by the term that each explains. A strategy adds its own `notes`."""
+DEFAULT_PROPERTIES = (CAUSAL_ORDER.name, DELIVERY.name, INTEGRITY.name, SEND_PROGRESS.name)
+"""What a reader takes "proved" to cover, unless the verdict says otherwise."""
 MAX_LOST_SHOWN = 3
 """How many of the guesses that could not be proved are printed."""
 INTERNAL_ERROR = "this is a fault of precede: please report it"
@@ -214,7 +216,7 @@ def _format_verdicts(outcome: ProofFindings) -> Iterator[str | Text]:
         yield ""
         yield from _format_property_table(outcome)
     if outcome.stopped and outcome.verdict == Verdict.PROVED:
-        yield f"\nthe proof stands, but the search for a blocked sender is incomplete: {outcome.stopped}"
+        yield f"\nthe proof stands, but its tests in long runs are incomplete: {outcome.stopped}"
     elif outcome.stopped:
         yield f"\nincomplete: {outcome.stopped}"
 
@@ -239,7 +241,7 @@ def list_restrictions(outcome: ProofFindings) -> list[str]:
         return []
     lemmas = [CAUSAL_ORDER.name] if outcome.has_causal_order_lemma else []
     uncompared = describe_uncompared(outcome.uncompared).removeprefix("; ")
-    return [*describe_unchecked(lemmas, outcome.unchecked), *filter(None, [uncompared])]
+    return [*describe_unchecked([*lemmas, *outcome.names], DEFAULT_PROPERTIES), *filter(None, [uncompared])]
 
 
 def _format_hypotheses(outcome: ProofFindings) -> Iterator[str]:

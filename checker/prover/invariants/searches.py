@@ -55,8 +55,6 @@ class Searches:
         self.long_runs = LongRuns(effort, self.seconds_left)
         self.has_default_bound = False
         """Whether the user has left the bound to precede, which may then search larger ones exhaustively."""
-        self.also_sought: Properties = ()
-        """What `precede check` would look for besides the properties to prove."""
 
     def redirect(self, outcome: Outcome) -> Searches:
         """Return searches with the same limits and long runs that write to another outcome."""
@@ -88,7 +86,6 @@ class Searches:
         """Copy the result of model checking into the outcome. Only `holds_within_bound` lets a proof begin."""
         outcome, result = self.outcome, bounded.result
         outcome.sending = result.sending
-        outcome.unchecked = [name for name in result.list_defaults() if all(p.name != name for p in result.properties)]
         for checked in result.properties:
             outcome.evaluated_within_bound[checked.name] = checked.evaluated or 0
         if result.verdict == Verdict.VIOLATED:
@@ -123,7 +120,7 @@ class Searches:
         """Return the problem for the long runs: with these properties, or else with all that `precede check` judges."""
         question = self.outcome.question
         if properties is None:
-            return replace(question, properties=(*question.properties, *self.also_sought))
+            return question
         return replace(question, properties=tuple(properties), checks_senders=False)
 
     def start_long_runs(self) -> None:
@@ -205,7 +202,7 @@ class Searches:
         outcome = self.outcome
         if self._is_finished or (bounds == outcome.question.bounds and outcome.holds_within_bound):
             return
-        problem = replace(outcome.question, properties=(*properties, *self.also_sought))
+        problem = replace(outcome.question, properties=tuple(properties))
         checked = check_briefly(problem, bounds, Limits(max_states, self.seconds_left()), self._show_counts)
         if checked.result.verdict == Verdict.VIOLATED:
             self._record_violations(checked)

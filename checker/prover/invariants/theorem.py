@@ -80,12 +80,12 @@ def prove_model(
     tests_open: bool = True,
     has_default_bound: bool = False,
     takes_samples: bool = False,
-    also_sought: Sequence[str | UserProperty] = (),
 ) -> Outcome:
     """Prove the problem's properties, and CausalOrder if the model claims it, for any number of processes and messages.
 
-    No other property gets a verdict, except a hint that is violated. The problem's bound applies only to the searches
-    before and after the proof. If it allows a crash, the proof covers any number of them.
+    SendProgress is among them if the problem `checks_senders`. No other property gets a verdict, except a hint that is
+    violated. The problem's bound applies only to the searches before and after the proof. If it allows a crash, the
+    proof covers any number of them.
 
     - `hints` are further candidates for the invariant.
     - Z3 must confirm the proof under so many random `seeds`, and `effort` multiplies its resource limits.
@@ -93,10 +93,9 @@ def prove_model(
     - `may_lower_sends` gives the searches fewer sends if relays or crashes make them large.
     - `keep_induction` keeps the samples and the search, which are large, in the outcome, for `explain_outcome`.
     - `tests_refused` searches for a counterexample even if the model cannot be translated.
-    - `tests_open` searches for one if a property stays open, and for a blocked sender in any case.
+    - `tests_open` searches for one if a property stays open.
     - `has_default_bound` lets that search cover all that a plain `precede check` does.
     - With `takes_samples`, the small sizes of the samples beyond the bound come before the proof.
-    - `also_sought` are properties that are only searched, and get a verdict if they are violated.
 
     Raises UsageError for assumptions or properties that no proof covers, and the errors of a model or a property.
     """
@@ -105,7 +104,7 @@ def prove_model(
         problem = replace(problem, properties=tuple(dict.fromkeys((CAUSAL_ORDER.name, *problem.properties))))
     outcome, started = Outcome(problem, seeds), time.monotonic()
     searches = Searches(outcome, effort, None if seconds is None else started + seconds, on_text)
-    searches.has_default_bound, searches.also_sought = has_default_bound, also_sought
+    searches.has_default_bound = has_default_bound
     attempt = _ProofAttempt(searches, hints)
     # The time limit must also end a call of the model that never returns.
     time_limit = nullcontext() if seconds is None else poll_stuck_calls(lambda _: searches.seconds_left())
@@ -172,7 +171,6 @@ class _ProofAttempt:
         # Creating a strategy translates the model, so they are made on demand. `lookahead` peeks without using one up.
         strategies, lookahead = tee(self._all_strategies())
         properties = [*self.problem.properties, *(hint for hint in self.hints if hint.name not in outcome.names)]
-        properties += self.searches.also_sought
         max_states = None if self.loaded.model.direct else INITIAL_STATE_LIMIT
         bounded = self.searches.model_check(self.problem, properties, max_states)
         unprovable = find_unprovable([*self.problem.properties, *self.hints])

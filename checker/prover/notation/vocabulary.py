@@ -15,7 +15,7 @@ from ..trusted.smt.terms import Symbol
 from ..trusted.symexec.translation.algorithm import SymbolicAlgorithm
 from ..trusted.symexec.translation.handlers import SymbolicProtocol, format_shape
 from ..trusted.symexec.translation.model_interface import CONTROL, SIGNAL, STATE
-from ..trusted.theories.network.axioms import global_symbol, signal_symbols
+from ..trusted.theories.network.axioms import count_symbol, global_symbol, signal_symbols
 from ..trusted.theories.theory import timestamp_symbol
 from .variables import Variable, find_variables
 
@@ -200,3 +200,5 @@ def _define_signals(protocol: SymbolicProtocol) -> Iterator[tuple[str, Definitio
         yield one.name, Definition(f"{name}InTransit", parameters, f"a signal {layout} is in transit from q to d")
         meaning = f"two or more signals {layout} are in transit from q to d"
         yield several.name, Definition(f"{name}TwiceInTransit", parameters, meaning)
+        meaning = f"the number of signals {layout} in transit from q to d"
+        yield count_symbol(kind).name, Definition(f"{name}Count", "q, d", meaning)

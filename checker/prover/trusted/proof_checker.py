@@ -19,10 +19,9 @@ from functools import cache
 from typing import NamedTuple
 
 from precede.checker.core.problem import Problem
-from precede.checker.core.properties import property_name
 from precede.checker.core.property_records import CAUSAL_ORDER
 from .condition_solver import RESOURCE_LIMITS, ConditionSolver
-from .requirements import Requirements
+from .requirements import Requirements, list_goals
 from .theories.theory import Condition, Conjunct
 
 MAX_UNDECIDED = 10
@@ -67,7 +66,7 @@ class ProofChecker:
     def names(self) -> list[str]:
         """The properties to prove, in order. CausalOrder is first if the theory assumes it, even if nobody asked."""
         lemma = [CAUSAL_ORDER.name] if self._theory.assumes_causal_order else []
-        return list(dict.fromkeys([*lemma, *map(property_name, self._problem.properties)]))
+        return list(dict.fromkeys([*lemma, *list_goals(self._problem)]))
 
     def target_of(self, name: str) -> Target | None:
         """Return what proves the property; None if this theory cannot prove it."""

@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from precede.checker.core.problem import Problem
-from precede.checker.core.properties import UserProperty
+from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import (
     AGREEMENT,
     CAUSAL_ORDER,
@@ -23,6 +23,7 @@ from precede.checker.core.property_records import (
     INTEGRITY,
     MINIMALITY,
     NO_NEEDLESS_DELAY,
+    SEND_PROGRESS,
 )
 from precede.checker.support.errors import UsageError
 from precede.models import Model
@@ -35,8 +36,24 @@ from .theories.weak_order.conditions import WeakConditions
 from .theories.weak_order.user_properties import WeakPastArgument
 
 PROVABLE = tuple(
-    record.name for record in (CAUSAL_ORDER, DELIVERY, INTEGRITY, NO_NEEDLESS_DELAY, MINIMALITY, AGREEMENT, FIFO_ORDER)
+    record.name
+    for record in (
+        CAUSAL_ORDER,
+        DELIVERY,
+        INTEGRITY,
+        NO_NEEDLESS_DELAY,
+        MINIMALITY,
+        AGREEMENT,
+        FIFO_ORDER,
+        SEND_PROGRESS,
+    )
 )
+
+
+def list_goals(problem: Problem) -> list[str]:
+    """Return the names of the properties to prove. SendProgress may count although it is not among `properties`."""
+    implied = [SEND_PROGRESS.name] if problem.checks_senders else []
+    return list(dict.fromkeys([*map(property_name, problem.properties), *implied]))
 
 
 def require_provable(problem: Problem) -> None:

@@ -153,6 +153,8 @@ def describe_unproved(theorem: dict[str, Any]) -> str:
         buffer = "departs from it in a run" if rule["difference"] else "is not proved"
         properties = join_with_and(rule["proved"]) + (f" for {scope} processes" if size else "")
         return f"The delivery rule is proved to keep {properties}, but the code for the buffer {buffer}."
+    if size and not list_names(Verdict.OPEN):
+        return f"All is proved for {scope} processes, but the class does not declare that number."
     if theorem["outside"]:
         line = theorem["outside"]["line"]
         reason = f"the prover cannot translate {f'line {line}' if line else 'this model'}"

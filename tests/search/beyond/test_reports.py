@@ -144,5 +144,5 @@ def test_a_false_proof_does_not_reach_the_user(monkeypatch):
 
 def test_prove_refutes_an_open_property_and_keeps_the_proved_one():
     found = prove(f"{Path(__file__).parents[2]}/cases/prove/long_runs.py:Stalls", seeds=1, verbose=True)
-    assert found.result.verdicts == {"CausalOrder": "proved", "Delivery": "violated"}
+    assert (found.result.proved, found.result.violated) == (["CausalOrder", "Integrity", "SendProgress"], ["Delivery"])
     assert found.result.trace.count_sends() == 81 and "fault of precede" not in str(found)

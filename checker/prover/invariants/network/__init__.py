@@ -1,7 +1,7 @@
 """Guesses invariants for a model with buffers, relays or control messages. Start reading at `strategy`.
 
 - Running the model: `sampling`, `observer`, `loop_observer`, and `exploration` for all states within a bound.
-- Guessing clauses: `atoms`, `relations`, `mentions`, the `*templates` modules, and `clauses`.
+- Guessing clauses: `atoms`, `relations`, `mentions`, the `*templates` modules, `clauses`, and `flow_control`.
 - Choosing among them: `houdini`, with the help of `small_scope` and `circuit`.
 
 The invariant consists of short *clauses* about the whole system, such as "if k.t was sent to d and is delivered at d,

@@ -128,7 +128,8 @@ class NetworkSearch(InvariantSearch):
         # 3. Both kinds together, and for a goal the local ones again with the full resource limits.
         if local or (preserved and preserved.holder != SYSTEM):
             yield self._prove_with_clauses(condition, local)
-        if preserved is None:
+        # So too for a guess about the whole system that is no clause: its constants may not fit into a small scope.
+        if preserved is None or (preserved.holder == SYSTEM and preserved in self.candidates()):
             yield self._prove_from(condition, local, RESOURCE_LIMITS)
 
     def _conjuncts_in_use(self, condition: Condition) -> list[Conjunct]:

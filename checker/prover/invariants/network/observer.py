@@ -185,6 +185,8 @@ class Observer:
                 numbers = entry_key(Entries(set, self.protocol.signals[kind]), transit.packet.control)
                 one, several = (tables.setdefault(symbol, {}) for symbol in axioms.signal_symbols(self.protocol, kind))
                 key = (transit.packet.sender, transit.packet.to, *(x for x, _ in numbers))
+                counts = tables.setdefault(axioms.count_symbol(kind), {})
+                counts[key[:2]] = counts.get(key[:2], 0) + 1
                 if key in one:
                     several[key] = True
                 else:

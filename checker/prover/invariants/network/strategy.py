@@ -13,7 +13,9 @@ from dataclasses import replace
 from functools import partial
 
 from precede.checker.core.problem import Problem
+from precede.checker.core.property_records import SEND_PROGRESS
 from precede.proofs.framework.solver import defer_signals
+from ...trusted.requirements import list_goals
 from ...trusted.smt.terms import PROCESS, Term, expand
 from ...trusted.symexec.encoding.shapes import ENTRY, has_groups, walk_shapes
 from ...trusted.symexec.errors import Unsupported
@@ -37,6 +39,7 @@ from ..base.strategy import Strategy
 from . import delta_templates
 from .atoms import Family, Occurs
 from .exploration import explore_batches
+from .flow_control import find_flow_candidates
 from .houdini import NetworkSearch
 from .link_templates import find_batch_conjuncts, generate_link_families
 from .loop_observer import IteratingObserver
@@ -110,6 +113,8 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
         with defer_signals():
             conditions = self.theory_type(self.encoding, self.bounds)
         hints = [*hints, *self.find_extra_candidates(conditions, samples)]
+        if SEND_PROGRESS.name in list_goals(self.problem) and conditions.may_refuse_sends:
+            hints += find_flow_candidates(conditions, samples.global_states)
         skipped = [*self.skipped_paths, *self._list_buffers(), *self._list_eliminated_fields(conditions)]
         generators = partial(self.create_generators, samples, skipped)
         return NetworkSearch(conditions, samples.global_states, self.list_families, generators, hints, budget)

@@ -13,11 +13,12 @@ from precede.checker.core.loading.user_code import format_exception
 from precede.checker.core.model_hooks import find_hooks
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty
-from precede.checker.core.property_records import CAUSAL_ORDER, FIFO_ORDER, INTEGRITY, MINIMALITY
+from precede.checker.core.property_records import CAUSAL_ORDER, FIFO_ORDER, INTEGRITY, MINIMALITY, SEND_PROGRESS
 from precede.checker.support.errors import ModelError, PrecedeError
 from precede.checker.support.stop_reason import INTERRUPTED
 from precede.checker.support.verdicts import Verdict
 from precede.proofs.framework.solver import defer_signals
+from ...trusted.requirements import PROVABLE, list_goals
 from ...trusted.symexec.context import ignoring_bookkeeping
 from ...trusted.symexec.errors import Location, Unsupported
 from ...trusted.symexec.obstacles import blame_stored_input, suggest_loop_remedy
@@ -41,19 +42,18 @@ SAFETY = (CAUSAL_ORDER.name, FIFO_ORDER.name, INTEGRITY.name)
 
 def prove_rule(
     outcome: Outcome, hints: Sequence[UserProperty], effort: int, seconds: float | None, on_text: Callable[[str], None],
-    flags: Sequence[str] = (), also_sought: Sequence[str | UserProperty] = (),
+    flags: Sequence[str] = (),
 ) -> None:  # fmt: skip
     """Fill in `outcome.rule`, if the model is neither proved nor refuted, and only buffers what a direct one refuses.
 
     `seconds` is the time limit of the whole attempt. At it, or at Ctrl-C, the outcome keeps what is known so far.
-    `flags` are as in `explain_outcome`, and `also_sought` as in `prove_model`.
+    `flags` are as in `explain_outcome`.
     """
     if outcome.verdict not in (Verdict.OPEN, Verdict.UNSUPPORTED) or outcome.stopped or not _may_have_rule(outcome):
         return
     started = time.monotonic()
     deadline = None if seconds is None else started + seconds - outcome.seconds
     searches = Searches(outcome, effort, deadline, lambda text: on_text(f"the delivery rule: {text}"))
-    searches.also_sought = also_sought
     try:
         time_limit = nullcontext() if seconds is None else poll_stuck_calls(lambda _: searches.seconds_left())
         with time_limit, closing(searches.long_runs):
@@ -73,8 +73,8 @@ def _may_have_rule(outcome: Outcome) -> bool:
 
 
 def _list_properties(problem: Problem) -> tuple[str, ...]:
-    """Return the properties that are only about deliveries. The others may read the buffer."""
-    return tuple(item for item in problem.properties if isinstance(item, str) and item != MINIMALITY.name)
+    """Return the properties that are only about sends and deliveries. The others may read the buffer."""
+    return tuple(name for name in list_goals(problem) if name in PROVABLE and name != MINIMALITY.name)
 
 
 def _describe_error(error: Exception) -> str:
@@ -146,10 +146,11 @@ def _prove_and_compare(searches: Searches, hints: Sequence[UserProperty], flags:
 
 
 def _prove(searches: Searches, problem: Problem, names: tuple[str, ...], hints: Sequence[UserProperty]) -> Outcome:
+    others = tuple(name for name in names if name != SEND_PROGRESS.name)  # it would rule out the faster engines
     return prove_model(
-        replace(problem, properties=names), hints, seeds=searches.outcome.seeds, effort=searches.effort,
-        seconds=searches.seconds_left(), on_text=searches.on_text, tests_open=False, keep_induction=True,
-        also_sought=searches.also_sought,
+        replace(problem, properties=others or names, checks_senders=others != names), hints,
+        seeds=searches.outcome.seeds, effort=searches.effort, seconds=searches.seconds_left(),
+        on_text=searches.on_text, tests_open=False, keep_induction=True,
     )  # fmt: skip
 
 

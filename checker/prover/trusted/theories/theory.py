@@ -22,7 +22,7 @@ from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import Problem
-from precede.checker.core.property_records import AGREEMENT, DELIVERY, FIFO_ORDER, MINIMALITY
+from precede.checker.core.property_records import AGREEMENT, DELIVERY, FIFO_ORDER, MINIMALITY, SEND_PROGRESS
 from precede.checker.support.notebook_cells import name_source
 from ..smt import terms as smt
 from ..smt.terms import DEST, Term
@@ -65,6 +65,7 @@ REQUIRED = "required"
 LIVENESS = (DELIVERY.name, AGREEMENT.name)
 WAITS_LONG_ENOUGH = "a packet waits as long as causal order demands"
 WAITS_NO_LONGER = "a packet waits no longer than causal order demands"
+SEND_IS_ACCEPTED = "`send` never refuses a message"
 
 
 @dataclass(frozen=True)
@@ -176,10 +177,16 @@ class Theory(ABC):
             return self.liveness_conditions(name, bounds)
         if name == FIFO_ORDER.name:
             return self.fifo_order_conditions()
+        if name == SEND_PROGRESS.name:
+            return self.send_progress_conditions(bounds)
         return self.goals.get(DELIVERY.name if name == AGREEMENT.name else name)
 
     def liveness_conditions(self, name: str, bounds: Bounds) -> list[Condition] | None:
         """Return the conditions of Delivery or Agreement (`name`) when processes crash; None if there are none."""
+        return None
+
+    def send_progress_conditions(self, bounds: Bounds) -> list[Condition] | None:
+        """Return the conditions of SendProgress under the crashes of `bounds`; None if there are none."""
         return None
 
     def fifo_order_conditions(self) -> list[Condition] | None:

@@ -24,7 +24,16 @@ from ...smt.terms import DEST, Term, message_group
 from ...symexec.encoding.cells import definitions_of
 from ...symexec.translation.algorithm import Action, SymbolicAlgorithm
 from ...symexec.translation.model_interface import CONTROL, ME, NUMBER, SENDER, TO
-from ..theory import WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Conjunct, Query, Theory, define_timestamps
+from ..theory import (
+    SEND_IS_ACCEPTED,
+    WAITS_LONG_ENOUGH,
+    WAITS_NO_LONGER,
+    Condition,
+    Conjunct,
+    Query,
+    Theory,
+    define_timestamps,
+)
 from . import axioms
 
 
@@ -76,6 +85,11 @@ class DirectConditions(Theory):
         Otherwise all copies are on their way whoever crashes, and so the usual conditions suffice.
         """
         return None if bounds.cuts_sends else self.goals[DELIVERY.name]
+
+    def send_progress_conditions(self, bounds: Bounds) -> list[Condition]:
+        """Return the condition that `send` never refuses. A direct model has no signal that could end a wait."""
+        send = self.algorithm.send
+        return [] if send.guard is smt.TRUE else [at_step(send, (), send.guard, SEND_IS_ACCEPTED)]
 
     def _preservation_conditions(self, conjunct: Conjunct) -> list[Condition]:
         """Return the induction steps of a conjunct: at `send` for one about copies, and else at every step."""

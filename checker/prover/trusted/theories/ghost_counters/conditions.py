@@ -44,11 +44,11 @@ from ..components import find_components
 from ..network import axioms as network
 from ..network.conditions import NOT_ALONE
 from ..network.transitions import delivers_any, delivers_this
-from ..theory import SYSTEM, WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Conjunct, Query, Theory
+from ..theory import SEND_IS_ACCEPTED, SYSTEM, WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Conjunct, Query, Theory
 from . import axioms as ghost
 from .axioms import IDLE, KIND, LATER, NOW, OTHER_PROCESS_STEP, TAKEN, THEN
 from .effects import at_departure, branches_to, compute_effect, transmits_to
-from .token import AT_MOST_ONE_TOKEN, find_token
+from .token import AT_MOST_ONE_TOKEN, Token, find_token
 
 ONE_COPY_EACH = "send transmits one copy of the message to each destination"
 DELIVERS_OWN_PACKET = "receive delivers the message of its packet, and no other step delivers"
@@ -216,6 +216,38 @@ class GhostConditions(Theory):
         for handler in (handler for handler in self.protocol.handlers if handler.name in ("receive", SIGNAL)):
             text = "the oldest packet in transit does not wait"
             yield self._call_condition(handler, [*oldest, ghost.EARLIER_TAKEN], handler.enabled, text)
+
+    def send_progress_conditions(self, bounds: Bounds) -> list[Condition]:
+        """Return the conditions that the token can come to each process, or else that `send` never refuses."""
+        send = self.protocol.handler("send")
+        if self.token and not bounds.crashes:
+            return list(self._circulation_conditions(self.token))
+        return [] if send.enabled is smt.TRUE else [self._call_condition(send, [], send.enabled, SEND_IS_ACCEPTED)]
+
+    def _circulation_conditions(self, token: Token) -> Iterator[Condition]:
+        """Yield conditions which show that from any state, receipts and internal steps can let any process send.
+
+        There always is a token. If it is in transit, it can arrive. Its holder can pass it to the process with the
+        next number, and the last one to process 1. So it can come to each process, which may then send.
+        """
+        send, internal = self.protocol.handler("send"), self.protocol.handler("internal")
+        for handler, move in self.steps:
+            yield self._step_condition(handler, move, (), token.is_kept(handler, move), "the token is never lost")
+        for handler in self.protocol.handlers:
+            if handler.kind in token.kinds:
+                yield self._call_condition(handler, [], handler.enabled, "the token never waits")
+        if self.channel.startswith("fifo"):  # it must not be stuck behind another packet
+            yield from self.goals[DELIVERY.name]
+        successor = smt.ite(eq(smt.RANK(ME), smt.PROCESS_COUNT), smt.ONE, smt.plus(smt.RANK(ME), 1))
+        passes = (
+            smt.exists(
+                move.bound, and_(move.guard, transmits_to([x for x in move.signals if x.kind in token.kinds], TO))
+            )
+            for move in internal.moves
+        )
+        is_next = [token.held, eq(smt.RANK(TO), successor), not_(eq(TO, ME))]
+        yield self._call_condition(internal, is_next, smt.or_(*passes), "the token can go on to the next process")
+        yield self._call_condition(send, [token.held], send.enabled, "the holder of the token may send")
 
     def _preservation_conditions(self, conjunct: Conjunct) -> Iterator[Condition]:
         formula, text = conjunct.formula, conjunct.text

@@ -46,12 +46,28 @@ class Token(NamedTuple):
         if handler.name == "start":
             other = smt.fresh(smt.PROCESS)
             return implies(and_(held_after, smt.substitute(held_after, {ME: other})), smt.eq(other, ME))
+        # At most one place may have the token, and only if ME held it before, or has just received it.
+        tokens_after = self._list_places(move)
+        return and_(not_(sym.has_several(tokens_after)), implies(sym.has_any(tokens_after), self._is_at_hand(handler)))
+
+    def is_kept(self, handler: Handler, move: Move) -> Term:
+        """Return the formula "process 1 starts with the token", or "this move does not lose it".
+
+        Only `send`, `receive` and `internal` may pass it on. So whoever receives it has it when that call returns.
+        """
+        held_after = smt.expand(self.held, definitions_of(move.cells))
+        if handler.name == "start":
+            return implies(smt.eq(smt.RANK(ME), smt.ONE), held_after)
+        may_pass = handler.name in ("send", "receive", "internal")
+        return implies(self._is_at_hand(handler), sym.has_any(self._list_places(move)) if may_pass else held_after)
+
+    def _list_places(self, move: Move) -> list[sym.Branch]:
+        """Return the places of a token after the move: ME, and each signal that it transmits."""
         signals = (packet.branch._replace(item=None) for packet in move.transmissions if packet.kind in self.kinds)
-        # The places of a token after the move: ME, and each signal that it transmits. At most one may have it, and
-        # only if ME held the token before, or has just received it.
-        tokens_after = [sym.Branch((), held_after, None), *signals]
-        had_token = smt.TRUE if handler.kind in self.kinds else self.held
-        return and_(not_(sym.has_several(tokens_after)), implies(sym.has_any(tokens_after), had_token))
+        return [sym.Branch((), smt.expand(self.held, definitions_of(move.cells)), None), *signals]
+
+    def _is_at_hand(self, handler: Handler) -> Term:
+        return smt.TRUE if handler.kind in self.kinds else self.held
 
     def consequences(self, step: str, kind: int | None) -> Iterator[Term]:
         """Yield the consequences of uniqueness at a step; `kind` is that of the signal that ME receives."""

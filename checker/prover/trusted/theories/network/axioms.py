@@ -87,11 +87,17 @@ def signal_symbols(protocol: SymbolicProtocol, kind: int) -> SignalSymbols:
     return SignalSymbols(Symbol(f"one of kind {kind}", takes, BOOL), Symbol(f"several of kind {kind}", takes, BOOL))
 
 
+def count_symbol(kind: int) -> Symbol:
+    """Return the function count(q, d): how many signals of this kind are in transit from q to d."""
+    return Symbol(f"count of kind {kind}", (PROCESS, PROCESS), INT)
+
+
 def is_global(protocol: SymbolicProtocol, symbol: Symbol) -> bool:
     """Return whether the function is a part of the global state of this model."""
     if symbol in (KNOWN, TRANSMITTED, ARRIVED, TRANSMITTER, OLDER, LEFT, LEFT_EARLIER, AHEAD):
         return True
-    counts_signals = any(symbol in signal_symbols(protocol, kind) for kind in range(len(protocol.signals)))
+    kinds = range(len(protocol.signals))
+    counts_signals = any(symbol in (*signal_symbols(protocol, kind), count_symbol(kind)) for kind in kinds)
     return counts_signals or symbol.role in (f"all {STATE}", f"all {CONTROL}")
 
 

@@ -4,7 +4,7 @@ For example, CausalOrder needs "no step delivers a message while an earlier one 
 becomes a `Condition`: at this step, the invariant and the formulas `assumed` imply the `goal`.
 
 `NetworkConditions` has the induction steps of the invariant, and `build_query`, which turns a condition into formulas
-for Z3. Sibling modules have the conditions about safety, Delivery, crashes, loops, and packets with several messages.
+for Z3. Sibling modules have the conditions about safety, Delivery, SendProgress, crashes and loops.
 
 The formulas of the `protocol` are *local*: V(k) is a variable of the process that takes the step. `globalise` rewrites
 them over the functions of the global state, which name the owner too: V(ME, k).
@@ -27,13 +27,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import cache, partial
+from functools import cache, cached_property, partial
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import Problem
 from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY, NO_NEEDLESS_DELAY
 from ...assumptions import DELTA_LEMMA
 from ...smt import terms as smt
+from ...smt.solver import is_valid
 from ...smt.terms import Term, and_, exists, forall, implies, not_, or_
 from ...symexec.encoding.cells import definitions_of
 from ...symexec.encoding.shapes import has_groups
@@ -52,7 +53,7 @@ from ..theory import (
     has_only_built_in_goals,
 )
 from . import axioms as network
-from . import crash_conditions, loop_conditions
+from . import crash_conditions, loop_conditions, send_conditions
 from .axioms import ARRIVED, HELD, KNOWN, THIS_COPY, TRANSMITTED
 from .delivery_conditions import generate_delivery_conditions
 from .hypotheses import AllCopiesCondition, ConditionBuilder
@@ -150,6 +151,20 @@ class NetworkConditions(Theory):
         """Return the conditions of Delivery or Agreement that rely neither on signals nor on any one process."""
         return [*crash_conditions.generate_conditions(self.builder, name, bounds), *self._loop_conditions]
 
+    def send_progress_conditions(self, bounds: Bounds) -> list[Condition]:
+        """Return the conditions that `send` never refuses, or else that it accepts once the system has come to rest."""
+        has_plain_runs = not bounds.crashes and self.self_addressed == "forbidden"
+        if not (has_plain_runs and self.may_refuse_sends and send_conditions.can_come_to_rest(self.protocol)):
+            return list(send_conditions.never_refuses_conditions(self.builder))
+        at_rest = send_conditions.at_rest_conditions(self.builder, self.steps, self.loops_blocked)
+        return [*self.goals[DELIVERY.name], *at_rest]
+
+    @cached_property
+    def may_refuse_sends(self) -> bool:
+        """Whether `send` refuses in some state, reachable or not."""
+        enabled = self.specialise(self.protocol.handler("send").enabled)
+        return enabled is not smt.TRUE and not is_valid(enabled)
+
     def _no_delay_conditions(self) -> Iterator[Condition]:
         """Yield the conditions for NoNeedlessDelay: a deliverable copy is accepted, and can leave the buffer."""
         receive = self.protocol.handler("receive")
@@ -182,10 +197,13 @@ class NetworkConditions(Theory):
         given = [copies_are_new(self.protocol, step.handler, step.move)]
         if not self.traffic.second_copies:  # add who transmits the step's copies, and with what metadata
             given += [constraint for symbol, constraint in step.copy_constraints if symbol in formula.symbols]
+        counts, are_counts_exact = send_conditions.update_counts(self.protocol, step, formula)
+        post_state = {**post_state, **counts} if counts else post_state
         # A formula whose functions keep their values stays true. Before `start`, though, nothing is known.
         changed = (s for s in formula.symbols if s in post_state and post_state[s] is not s.at_axes())
         if step.handler.name == "start" or any(changed):
-            condition = self.builder.at_step(step, given, smt.expand(formula, post_state), text)
+            goal = smt.expand(formula, post_state)
+            condition = self.builder.at_step(step, given, and_(goal, are_counts_exact) if counts else goal, text)
             # A loop may discard an entry that its metadata shows to be a duplicate.
             may_discard = drains_buffer(step.handler) and step.move.next_loop and not step.delivers
             yield AllCopiesCondition(**vars(condition)) if may_discard else condition

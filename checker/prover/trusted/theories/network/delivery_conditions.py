@@ -53,7 +53,7 @@ def generate_delivery_conditions(
     if has_buffers:
         progress = _can_progress(builder, signal_handlers, signals_may_wait)
         # Otherwise a model that spins in `internal` would count as making progress for ever.
-        yield from _internal_steps_cease_conditions(builder, steps)
+        yield from internal_steps_cease_conditions(builder, steps)
     # A signal that is refused for ever would count as progress too, or would block its FIFO channel.
     if (has_buffers or builder.is_fifo) and not signals_may_wait:
         for handler in signal_handlers:
@@ -99,7 +99,7 @@ def _can_progress(builder: ConditionBuilder, signal_handlers: list[Handler], sig
     protocol = builder.protocol
     ways = [protocol.handler("internal").enabled]
     # Signals that answer each other can be in transit for ever while the message stays stuck.
-    if _signals_die_out(signal_handlers):
+    if signals_die_out(signal_handlers):
         for kind, handler in enumerate(signal_handlers):  # each type of signal has a number, and its own handler
             if signals_may_wait:
                 ways.append(exists([ME], builder.globalise(can_receive_signal(protocol, handler))))
@@ -111,7 +111,7 @@ def _can_progress(builder: ConditionBuilder, signal_handlers: list[Handler], sig
     return or_(*ways)
 
 
-def _internal_steps_cease_conditions(builder: ConditionBuilder, steps: Collection[Transition]) -> Iterator[Condition]:
+def internal_steps_cease_conditions(builder: ConditionBuilder, steps: Collection[Transition]) -> Iterator[Condition]:
     """Yield the conditions that a run with finitely many sends has finitely many internal steps."""
     protocol = builder.protocol
     if protocol.is_stepwise and has_timer(protocol):  # some internal step moves no message, as a timeout does
@@ -124,7 +124,7 @@ def _internal_steps_cease_conditions(builder: ConditionBuilder, steps: Collectio
         yield builder.at_call(internal, given, goal, "each internal step transmits or delivers a message")
 
 
-def _signals_die_out(handlers: Sequence[Handler]) -> bool:
+def signals_die_out(handlers: Sequence[Handler]) -> bool:
     """Return whether no signal causes another of its kind, not even through signals of other kinds."""
     # For each kind of signal, the kinds that its handler transmits, itself or in a loop that it may enter.
     caused = {}

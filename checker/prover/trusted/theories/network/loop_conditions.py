@@ -164,6 +164,11 @@ def blocked_conditions(builder: ConditionBuilder, loop: Handler, steps: Iterable
         yield builder.at_step(step, assumed, _as_goal_after(step, loop, after), LOOP_BLOCKED.format(loop.line))
 
 
+def is_disabled(handler: Handler) -> Term:
+    """Return the formula "the method has no step at ME"."""
+    return _as_hypothesis(handler, not_(handler.enabled))
+
+
 def has_timer(protocol: SymbolicProtocol) -> bool:
     """Return whether `internal` has a step that never transmits or delivers a message."""
     return any(moves_message(protocol, move) is smt.FALSE for move in protocol.handler("internal").moves)
@@ -179,7 +184,7 @@ def timer_conditions(builder: ConditionBuilder, steps: Iterable[Transition]) -> 
     for step in steps:
         # The steps that are left out happen finitely often, so they cannot restart the timer for ever.
         if not step.delivers and step.handler.name not in ("start", "send", "receive"):
-            before = [] if step.handler is internal else [_as_hypothesis(internal, not_(internal.enabled))]
+            before = [] if step.handler is internal else [is_disabled(internal)]
             goal = _as_goal_after(step, internal, not_(internal.enabled))
             yield builder.at_step(step, [not_(moves_message(protocol, step.move)), *before], goal, TIMER_STOPS)
 
@@ -195,7 +200,7 @@ def can_receive_signal(protocol: SymbolicProtocol, handler: Handler) -> Term:
     numbers = {constant.data: smt.fresh(constant.sort) for constant in constants}  # as variables, to be quantified
     in_transit = network.signal_symbols(protocol, handler.kind).one(*key)
     # It is accepted if it is not refused for any heads of the queues.
-    is_accepted = and_(in_transit, not_(_as_hypothesis(handler, not_(handler.enabled))))
+    is_accepted = and_(in_transit, not_(is_disabled(handler)))
     formula = exists([FROM, *numbers.values()], smt.expand(is_accepted, numbers))
     reads_contents = any(symbol.name.startswith(SIGNAL) for symbol in formula.symbols)
     return smt.FALSE if reads_contents or formula.free.keys() - {ME} else formula

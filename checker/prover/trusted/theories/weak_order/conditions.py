@@ -27,7 +27,7 @@ from ...symexec.translation.algorithm import Action, SymbolicAlgorithm
 from ...symexec.translation.model_interface import CONTROL, DEPENDS_ON, ME, NUMBER, SENDER, TO
 from ..base.axioms import BROADCAST_DEFINITIONS, CLOCK, LATEST
 from ..base.conditions import at_step, has_direct_runs, instantiation_hints
-from ..theory import WAITS_NO_LONGER, Condition, Conjunct, Query, Theory
+from ..theory import SEND_IS_ACCEPTED, WAITS_NO_LONGER, Condition, Conjunct, Query, Theory
 from . import axioms as weak
 from .axioms import COPY_DEPENDS_ON, COPY_VIEW, DEPENDS, IN_FIFO_ORDER, STATE_VIEW, Barriers
 
@@ -63,11 +63,11 @@ class Plan(NamedTuple):
     barriers: Barriers = Barriers()  # which events are barriers; by default none
 
 
-def _is_accepted(receive: Action) -> Term:
-    """Return the formula "the model accepts the copy": its guard holds for some choice of DEPENDS_ON."""
+def _is_accepted(action: Action) -> Term:
+    """Return the formula "the model accepts the copy, or the send": its guard holds for some choice of DEPENDS_ON."""
     # The two instances (no event, and the latest one) add nothing logically; they give Z3 values to try.
-    instances = (smt.substitute(receive.guard, {DEPENDS_ON: event}) for event in (smt.ZERO, STATE_VIEW.events(ME)))
-    return smt.or_(*instances, smt.exists([DEPENDS_ON], receive.guard))
+    instances = (smt.substitute(action.guard, {DEPENDS_ON: event}) for event in (smt.ZERO, STATE_VIEW.events(ME)))
+    return smt.or_(*instances, smt.exists([DEPENDS_ON], action.guard))
 
 
 def _with_related_symbols(symbols: frozenset[smt.Symbol]) -> frozenset[smt.Symbol]:
@@ -154,6 +154,12 @@ class WeakConditions(Theory):
     def fifo_order_conditions(self) -> list[Condition] | None:
         """Return the conditions of the plan, if that has FIFO delivery."""
         return self._shared_goals if self.plan.in_order else None
+
+    def send_progress_conditions(self, bounds: Bounds) -> list[Condition]:
+        """Return the condition that `send` never refuses, and those of the plan."""
+        send = self.algorithm.send
+        own = [] if send.guard is smt.TRUE else [at_step(send, (), _is_accepted(send), SEND_IS_ACCEPTED)]
+        return [*own, *self._shared_goals]
 
     def _plan_conditions(self, channel: str) -> Iterator[Condition]:
         """Yield conditions which show that each delivery is in FIFO order and waits as the plan says.
