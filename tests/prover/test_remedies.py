@@ -176,6 +176,24 @@ def test_a_refusal_without_a_remedy_says_so_and_what_check_covers():
     assert advice.startswith("no remedy is known") and advice.endswith("`precede check` covers all runs within a bound")
 
 
+@pytest.mark.slow
+def test_a_loop_that_accumulates_is_not_told_to_mark_first():
+    assert refuse(f"{CASES}/piggyback.py")["instead"].startswith("no remedy is known")
+
+
+@pytest.mark.slow
+def test_routing_over_a_tree_is_named_as_a_kind_without_a_proof():
+    assert refuse(f"{CASES}/tree_routing.py")["instead"].startswith("no proof covers this kind of algorithm")
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_counterexample_search")
+def test_an_open_condition_about_entries_names_their_collection_and_its_line():
+    remedy = prove(f"{CASES}/heap_sequencer.py", sends=2, seeds=1).remedy
+    assert remedy["text"].endswith("two entries with the same key are equal, in heap")
+    assert "heappush" in Path(remedy["file"]).read_text().splitlines()[remedy["line"] - 1]
+
+
 def replace_code(name, first, after, code, folder):
     """Write a model of rules/ with this code from the text `first` up to the text `after`, and return its file."""
     source = (CASES / "rules" / name).read_text()

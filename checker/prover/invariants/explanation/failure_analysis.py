@@ -12,7 +12,9 @@ from precede.checker.core.code.model_code import MAX_BITS
 from ...notation.variables import Variable
 from ...trusted.smt import terms as smt
 from ...trusted.smt.terms import INT, Symbol, Term
+from ...trusted.symexec.encoding.cells import NO_REPEATED_ENTRY, ONE_ENTRY_PER_KEY
 from ...trusted.symexec.translation.model_interface import STATE
+from ...trusted.theories.network.redundant_fields import find_collections
 from ...trusted.theories.theory import WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition
 from ..induction import Induction, find_determined
 from ..network.buffers import find_buffers
@@ -93,12 +95,23 @@ class FailureAnalysis:
         if self.threshold:
             return self.source.find_constant(self.threshold, condition.place)
         if self.is_side_condition():
-            return read_line(*condition.place)
+            collection = self.find_encoded_collection()
+            changed = collection and self.source.find_change(collection, condition.place)
+            return changed or read_line(*condition.place)
         if condition.preserves:  # a step has broken a candidate, by changing one of its variables
             variables = self.select_variables(condition.preserves.formula.symbols)
             return next(filter(None, (self.source.find_change(one.name, condition.place) for one in variables)), None)
         is_about_guard = condition.text in (WAITS_LONG_ENOUGH, WAITS_NO_LONGER)
         return self.source.find_test(condition.place) if is_about_guard else None
+
+    def find_encoded_collection(self) -> str | None:
+        """Return the collection whose entries a side condition compares. Its place is only that of the method."""
+        if self.condition.text not in (ONE_ENTRY_PER_KEY, NO_REPEATED_ENTRY):
+            return None
+        paths = {path for path, _ in find_collections(self.induction.strategy.encoding.state)}
+        variables = self.select_variables(self.condition.goal.symbols)
+        names = {variable.name for variable in variables if variable.symbol.name in paths}
+        return names.pop() if len(names) == 1 else None
 
     def select_variables(self, symbols: Iterable[Symbol]) -> list[Variable]:
         """Return the model's variables among these functions, in the order of their declaration."""

@@ -17,7 +17,15 @@ from precede.checker.core.code.reach import HANDLERS
 from precede.checker.core.code.source import list_definitions
 from precede.checker.core.problem import Problem
 from precede.models import Model, Packet, Step
-from ...trusted.symexec.errors import NOT_COVERED, RESTART, Location, Unsupported, UnsupportedName, source_location
+from ...trusted.symexec.errors import (
+    CHECK_COVERS,
+    NOT_COVERED,
+    RESTART,
+    Location,
+    Unsupported,
+    UnsupportedName,
+    source_location,
+)
 from ...trusted.symexec.obstacles import STORES_INPUT, add_other_obstacles, suggest_loop_remedy
 from ...trusted.symexec.translation.algorithm import translate_direct
 from ...trusted.symexec.translation.model_interface import overrides
@@ -25,6 +33,11 @@ from ...trusted.theories.ghost_counters.conditions import ITERATION_STEPS
 from ..comparison.agreement import FAULT_ADVICE
 from ..rule.buffer_search import Field, Observations, name_field, name_parameters, observe_runs
 from .diagnosis import Failure
+
+NO_ROUTING = (
+    "no proof covers this kind of algorithm, which routes messages through other processes, as over a tree; "
+    f"{CHECK_COVERS}"
+)
 
 
 class BufferObstacle(Unsupported):
@@ -51,6 +64,8 @@ def explain_refusal(error: Unsupported, problem: Problem) -> Unsupported:
         if obstacle not in of_buffer:
             suggest_loop_remedy(obstacle)
             suggest_outbox(obstacle, model, seen)
+        if seen.is_routed and obstacle.instead == NOT_COVERED:
+            obstacle.instead = NO_ROUTING
     if not (buffer and code and of_buffer):
         return error
     first = of_buffer[0]

@@ -52,6 +52,8 @@ def choose_remedy(analysis: FailureAnalysis, flags: Sequence[str], prove: Prove)
         return replace(limit, text=f"{limit.text}. It {unexplained}") if unexplained else limit
     if analysis.is_side_condition():
         text = f"the proof cannot show that {analysis.condition.text}"
+        if collection := analysis.find_encoded_collection():
+            text = f"{text}, in {collection}"
         return _name_limit(text, analysis.name_subject(), analysis.find_statement())
     if not analysis.state and outcome.hit_limit:
         return Remedy("effort", "the search for a proof ended at the resource limit of --effort", is_limit=True)

@@ -140,6 +140,8 @@ def _changes(node: ast.AST, field: str) -> bool:
             return field in _find_names(target)
         case ast.Call(func=ast.Attribute(value=owner, attr=method)) if method in MUTATORS:
             return field in _find_names(owner)
+        case ast.Call(func=function, args=[heap, _]) if ast.unparse(function).endswith("heappush"):
+            return field in _find_names(heap)
         case ast.Call(func=ast.Name(id=name)):
             return (name, field) in (("Packet", "control"), ("Signal", "control"), ("Step", "state"))
         case ast.keyword(arg=name):

@@ -33,6 +33,8 @@ class Observations:
 
     can_be_direct: bool = True
     """Whether each send only transmits one packet to each destination, and no other step transmits anything."""
+    is_routed: bool = False
+    """Whether a process other than 1 has passed on a message that is not addressed to it."""
     initial: dict[Field, Any] = field(default_factory=dict)
     """The fields of an initial state."""
     waiting: Counter[Field] = field(default_factory=Counter)
@@ -52,6 +54,8 @@ class Observations:
             self.can_be_direct &= sorted(copies) == sorted(step.event.dests) and len(copies) == len(packets)
             return
         self.can_be_direct &= not packets
+        relayed = (one for one in packets if isinstance(one, Packet))
+        self.is_routed |= any(one.sender not in (1, one.message.sender, *one.message.dests) for one in relayed)
         old = dict(list_fields(before))
         for path, value in list_fields(after):
             messages = _find_messages(value)

@@ -13,6 +13,7 @@ from __future__ import annotations
 import ast
 import builtins
 import inspect
+import linecache
 import re
 from collections.abc import Iterator
 from contextlib import suppress
@@ -29,6 +30,7 @@ from .errors import (
     NOT_COVERED,
     READS_CHANGES,
     RETURNS_BY_ORDER,
+    Location,
     Unsupported,
     source_location,
     strip_object_numbers,
@@ -49,6 +51,7 @@ TEST_EACH_RESULT = (
 )
 LOOP_REMEDIES = {READS_CHANGES: MARK_FIRST, CHANGES_SOURCE: MARK_FIRST, RETURNS_BY_ORDER: TEST_EACH_RESULT}
 """The remedy by obstacle, for a loop that is not about a buffer. tests/prover/test_remedies.py follows them."""
+REMOVING_METHODS = ("discard", "pop", "popleft", "remove")
 STORES_INPUT = "an object of the packet is stored in the state, where it may be changed in place"
 STORE_COPY = "store a copy: write `copy.deepcopy(x)` in place of that object x"
 
@@ -85,8 +88,21 @@ def blame_stored_input(obstacle: Unsupported) -> None:
 
 def suggest_loop_remedy(obstacle: Unsupported) -> None:
     """Give an obstacle its remedy of `LOOP_REMEDIES`, unless it has another."""
-    if obstacle.instead == NOT_COVERED:
+    # Marking first helps a loop that purges a collection. One that accumulates needs its earlier iterations.
+    if obstacle.instead == NOT_COVERED and (obstacle.what != READS_CHANGES or _is_in_purging_loop(obstacle.place)):
         obstacle.instead = LOOP_REMEDIES.get(obstacle.what, NOT_COVERED)
+
+
+def _is_in_purging_loop(place: Location | None) -> bool:
+    """Return whether a `for` loop around this line removes items from a collection."""
+    file, line = place or ("", 0)
+    try:
+        loops = [node for node in ast.walk(ast.parse("".join(linecache.getlines(file)))) if isinstance(node, ast.For)]
+    except SyntaxError:  # the file has changed
+        return False
+    around = (loop for loop in loops if loop.lineno <= line <= (loop.end_lineno or loop.lineno))
+    parts = [node for loop in around for node in ast.walk(loop)]
+    return any(isinstance(node, ast.Delete) or getattr(node, "attr", "") in REMOVING_METHODS for node in parts)
 
 
 class _Scan:
