@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 import pyarrow as pa
 
 from precede.checker.spark.same_files import FileDigest
-from precede.checker.support.verdicts import Verdict, verdict_exit_code
+from precede.checker.support.verdicts import Verdict
 from .handlers.handler_order import OrderRules
 from .order.evidence import Evidence, hides_pairs
 from .order.execution_analysis import analyse_execution
@@ -83,11 +83,6 @@ class AuditOutcome:
             return Verdict.VIOLATED
         return Verdict.INCOMPLETE if self.doubts else Verdict.HOLDS
 
-    @property
-    def exit_code(self) -> int:
-        """12 if the log violates causal order or the model, 3 if the audit is incomplete, otherwise 0."""
-        return verdict_exit_code(self.verdict)
-
 
 class AuditOptions(NamedTuple):
     """The options for auditing each execution."""
@@ -123,7 +118,7 @@ def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
     mark_incomplete(document, not options.partly_read.isdisjoint(files))
     if not options.is_stored:
         return build_row(document, drawn)
-    return build_row(document, drawn, builder.violation_rows(), format_shiviz_log(analysis))
+    return build_row(document, drawn, builder.violation_rows() + builder.race_rows(), format_shiviz_log(analysis))
 
 
 def build_row(

@@ -57,6 +57,7 @@ VALUES = {
     "--dependence": "0.5", "--send": "note", "--receive": "note", "--deliver": "note", "--other": "deliver",
     "--rounds": "2", "--possible": "asks.py:always", "--tlc-options": "-unknown", "--known": "replica-trace.json",
     "--key": "account", "--sequence": "offset", "--skew": "9", "--format": "NDJSON", "--field": "process=account",
+    "--encoding": "utf-16-le",
 }  # fmt: skip
 """The value with which an option is tried, where the one that its type suggests would not do."""
 
@@ -71,7 +72,7 @@ OBSERVED = {
         limits.seconds == 77,
         limits.memory_bytes == 7 * 2**30,
     ),
-    "precede.checker.api.beyond_bound:sample_beyond": lambda problem, on_text, processes, seed, runs: (seed, runs),
+    "precede.checker.search.beyond.sampling:Sampling.__init__": lambda *_, seed=0, runs=None, **__: (seed, runs),
     "precede.checker.search.dispatch:may_rely_on_source": lambda problem: problem.search.auto_symmetry,
     "precede.checker.output.stepper:Stepper.__init__": lambda self, calls, *rest: (calls.loaded.readings, rest),
     "precede.checker.search.directed.minimization:shrink_trace": lambda *_, **named: named["explore_seconds"],

@@ -11,9 +11,7 @@ Both remember only about the last `window` messages, so the memory is bounded.
 
 from __future__ import annotations
 
-import codecs
 import io
-import json
 import os
 import re
 import sys
@@ -29,8 +27,8 @@ from typing import NamedTuple
 
 import pyarrow as pa
 
-from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, EnvironmentProblem, UsageError
-from precede.checker.support.files import CP1252_FALLBACK
+from precede.checker.support.decoding import create_decoder
+from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, append_restrictions
 from ..execution import has_values
@@ -48,15 +46,18 @@ from ..output.report import (
 from ..process_readings import join_processes
 from ..readers import detection
 from ..readers.detection import SAMPLE_LINES, SHIVIZ, SPANS, LogFormat, ReadOptions
-from ..readers.encodings import Line, LineBuffer, is_compressed, split_block
+from ..readers.encodings import UNDECODED, Line, LineBuffer, is_compressed, split_block
 from ..readers.exclusions import list_unread_options
 from ..readers.fields import STANDARD_LAYOUT, unknown_field_error
+from ..readers.journal_entries import restore_message
 from ..readers.parquet_logs import PARQUET_MAGIC
-from ..readers.read_stats import ONE_PROCESS_HINT, LogSurvey, ReadStats, mixes_zones, suggest_sequence
+from ..readers.read_stats import ONE_PROCESS_HINT, LineTally, LogSurvey, ReadStats, mixes_zones, suggest_sequence
 from ..readers.records import Entry, Skipped, build_events_table, pass_over, skip_line
+from ..readers.regex_process import mark_undecoded, read_groups
 from ..readers.shiviz import groups_to_record
 from ..readers.sources import Log
-from ..readers.span_files import parse_span_line
+from ..readers.span_files import has_undecoded_fields, parse_span_line
+from ..readers.span_tables import list_column_attributes
 from ..readings import ONE_CLOCK, Choice, Restate, format_readings
 from ..tables import shorten
 from .monitor import Finding
@@ -125,8 +126,8 @@ def follow(
     rules: OrderRules | None = None,
     on_fields: Callable[..., None] = lambda **fields: None,
     restate: Restate = lambda **changes: "precede audit ...",
-) -> int:
-    """Monitor a log until it ends or the user interrupts, and return the exit code. `emit` receives each output line.
+) -> Verdict:
+    """Monitor a log until it ends or the user interrupts, and return the verdict. `emit` receives each output line.
 
     `on_fields` receives the JSON fields `restrictions` and `readings` as keywords.
 
@@ -134,7 +135,7 @@ def follow(
     """
     follower = _Follower(name, options, window, emit, rules or OrderRules())
     try:
-        for lines in decode_lines(chunks, name):
+        for lines in decode_lines(chunks, name, options.encoding):
             follower.feed(lines)
     except KeyboardInterrupt:
         follower.analyse_window(follower.line)
@@ -145,14 +146,14 @@ def follow(
     readings = [] if follower.output.violations else readings
     for line in format_readings(readings):
         emit(line)
-    exit_code = follower.report_verdict([])
-    restrictions = follower.list_restrictions() if exit_code == HOLDS else follower.list_assumptions()
+    verdict = follower.report_verdict([])
+    restrictions = follower.list_restrictions() if verdict == Verdict.HOLDS else follower.list_assumptions()
     on_fields(restrictions=restrictions, readings=readings)
-    return exit_code
+    return verdict
 
 
-def decode_lines(chunks: Iterable[bytes], name: str) -> Iterator[list[Line]]:
-    """Yield the lines that each chunk completes. The first four bytes tell the encoding."""
+def decode_lines(chunks: Iterable[bytes], name: str, encoding: str) -> Iterator[list[Line]]:
+    """Yield the lines that each chunk completes. The first four bytes may be a byte-order mark."""
     buffer, decoder, head = LineBuffer(), None, b""
     for chunk in chunks:
         if decoder is None:
@@ -161,10 +162,10 @@ def decode_lines(chunks: Iterable[bytes], name: str) -> Iterator[list[Line]]:
                 continue
             if is_compressed(head) or head.startswith(PARQUET_MAGIC):
                 raise UsageError(f"{name}: --follow reads lines of text; audit compressed and Parquet files without it")
-            characters = codecs.getincrementaldecoder(json.detect_encoding(head))(CP1252_FALLBACK)
-            decoder = io.IncrementalNewlineDecoder(characters, translate=True)
+            decoder = create_decoder(head, encoding)
         yield list(split_block(*buffer.add(decoder.decode(chunk))))
-    yield [line for block in buffer.finish() for line in split_block(*block)]
+    rest = decoder.decode(b"", final=True) if decoder else ""
+    yield [line for block in (buffer.add(rest), *buffer.finish()) for line in split_block(*block)]
 
 
 def parse_lines(form: LogFormat, lines: Iterable[Line]) -> Iterator[Entry]:
@@ -175,10 +176,14 @@ def parse_lines(form: LogFormat, lines: Iterable[Line]) -> Iterator[Entry]:
     expression, _ = form.parser
     # `skip_line` reports an unmatched line with a verb as a problem; `pass_over` does not.
     skip = pass_over if form.layout.has_sequence and "(?P<kind>" not in expression else skip_line
-    for number, line in lines:
+    for number, written in lines:
+        line = restore_message(written, form.layout.words.encoding)
         match = re.search(expression, line, re.ASCII) if len(line) <= MAX_MATCHED_LENGTH else None
         context = line if form.layout.has_sequence else ""
-        yield number, groups_to_record(match.groupdict(), context) if match else skip(line, form.layout.words)
+        if match:
+            yield number, groups_to_record(read_groups(match), context)
+        else:
+            yield number, skip(mark_undecoded(line[:MAX_MATCHED_LENGTH], expression), form.layout.words)
 
 
 def add_parser_shape(form: LogFormat, sample: list[Line], lines: list[Line], options: ReadOptions) -> LogFormat:
@@ -306,10 +311,13 @@ class _Follower:
         self.form = LogFormat(SPANS)
         self.stats.log = replace(self.stats.log, form=self.form)
         self._open_window()
+        used = list_column_attributes(self.options.fields)
         for number, line in self.pending:
             spans = parse_span_line(line)
             if isinstance(spans, Skipped):
                 self.output.add_problem(number, f"{spans.reason}; --follow needs one export on each line")
+            elif any(has_undecoded_fields(span, used) for span in spans):
+                self.stats.damage.setdefault(UNDECODED, LineTally()).add([number])
             else:
                 self.latest.add_spans(number, spans)
         self.pending = []
@@ -447,8 +455,11 @@ class _Follower:
         """Return the clauses that restrict every verdict."""
         return [RESOURCES_CAVEAT] if self.latest.lacks_resources else []
 
-    def report_verdict(self, reasons: list[str]) -> int:
-        """Emit the final line, with these reasons for incomplete and all others, and return the exit code."""
+    def report_verdict(self, reasons: list[str]) -> Verdict:
+        """Emit the final line, with these reasons for incomplete and all others, and return the verdict."""
+        if self.stats.has_undecoded_fields:
+            self.emit(f"incomplete: {next(self.stats.list_incomplete_reasons())}")
+            return Verdict.INCOMPLETE
         reasons = [*reasons, *self._find_incomplete_reasons()]
         assumed = self.list_assumptions()
         deliveries = counted(self.deliveries, "delivery", "deliveries")
@@ -458,11 +469,11 @@ class _Follower:
                 f"incomplete: {violations:,} of {deliveries} came too early by the lines, but the times go "
                 f"backwards in line {backward_line:,}; leave out --follow, or ignore them with --field time="
             )
-            return INCOMPLETE
+            return Verdict.INCOMPLETE
         if violations:
             how = "came too early or raced" if self.rules.key else "came too early"
             self.emit("; ".join([f"violated: {violations:,} of {deliveries} {how}", *reasons, *assumed]))
-            return VIOLATED
+            return Verdict.VIOLATED
         if not reasons:
             evidence = self.window.evidence if self.window else self.monitors.collect_evidence(self.options.words)
             checked = evidence.check()
@@ -471,7 +482,7 @@ class _Follower:
                 if not evidence.excuse:  # else the first clause says that there was nothing to compare
                     clauses.insert(0, f"no violation in {deliveries}")
                 self.emit(append_restrictions(f"holds: {'; '.join(clauses)}", self._list_further_restrictions()))
-                return HOLDS
+                return Verdict.HOLDS
             reasons = list(self.recent.choices) if checked.verdict == Verdict.HOLDS else [checked.note]
         self.emit("; ".join([f"incomplete: no violation in {deliveries}", *reasons, *assumed]))
-        return INCOMPLETE
+        return Verdict.INCOMPLETE
