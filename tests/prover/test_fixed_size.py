@@ -72,7 +72,7 @@ def test_a_theorem_for_any_number_is_preferred():
 
 def test_a_partial_proof_for_any_number_is_kept_if_the_size_proves_no_more():
     found = attempt("Impatient")
-    assert (found.result.proved, found.size) == (["CausalOrder"], None)
+    assert (found.result.proved, found.size) == (["CausalOrder", "Integrity", "SendProgress"], None)
 
 
 @pytest.mark.every_change

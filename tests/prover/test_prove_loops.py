@@ -24,6 +24,7 @@ from tests.common.fixtures import provable_protocols
 from tests.common.support.model_proofs import (
     has_late_counterexample,
     is_late_bug_refuted,
+    prove_claims_of,
     record_unproved_queries,
     require_proof,
 )
@@ -148,7 +149,7 @@ def test_a_bug_that_no_short_run_shows_makes_a_condition_false(tmp_path, name, o
 @pytest.mark.usefixtures("without_counterexample_search")
 def test_the_induction_fails_for_a_bug_that_no_short_run_shows(tmp_path, name, old, new, proved, named):
     with record_unproved_queries() as queries:
-        found = prove(write_mutant(tmp_path, name, old, new), sends=2, seeds=1)
+        found = prove_claims_of(write_mutant(tmp_path, name, old, new))
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
     assert any(map(has_late_counterexample, queries))
 

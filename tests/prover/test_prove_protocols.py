@@ -19,6 +19,7 @@ from tests.common.support.model_proofs import (
     is_late_bug_refuted,
     is_proved,
     parse_options,
+    prove_claims_of,
     record_unproved_queries,
     require_proof,
 )
@@ -88,7 +89,7 @@ def test_a_bug_that_no_short_run_shows_makes_a_condition_false(model, proved):
 @pytest.mark.usefixtures("without_counterexample_search")
 def test_the_induction_fails_for_a_bug_that_no_short_run_shows(model, proved, named):
     with record_unproved_queries(most_conjuncts=model in RETRIED_WITHOUT_CONJUNCTS) as queries:
-        found = prove(getattr(protocols, model), sends=2, seeds=1)
+        found = prove_claims_of(getattr(protocols, model))
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
     assert any(map(has_small_model if model in FALSE_AT_ANY_THRESHOLD else has_late_counterexample, queries))
 

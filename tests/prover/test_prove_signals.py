@@ -26,6 +26,7 @@ from tests.common.support.model_proofs import (
     has_late_counterexample,
     is_late_bug_refuted,
     parse_options,
+    prove_claims_of,
     record_unproved_queries,
     require_proof,
 )
@@ -179,7 +180,7 @@ def test_a_bug_that_no_short_run_shows_makes_a_condition_false(model, proved):
 @pytest.mark.usefixtures("without_counterexample_search")
 def test_the_induction_fails_for_a_bug_that_no_short_run_shows(model, proved, named):
     with record_unproved_queries() as queries:
-        found = prove(model, sends=2, seeds=1)
+        found = prove_claims_of(model)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
     # In Forging's condition, a candidate says that each other process has sent all messages. So there is only one.
     processes = 2 if model is Forging else 3

@@ -53,6 +53,13 @@ def test_the_verdict_names_what_is_left_out(name, options, clause):
     assert found.exit_code == 0 and found.restrictions == [clause] and found.lines()[1].endswith(clause)
 
 
+@pytest.mark.every_change
+def test_send_progress_covers_exactly_the_sends_that_the_class_declares():
+    found = attempt("Declared")
+    assert found.proved and found.restrictions[0].startswith("SendProgress covers only the 1,000,000 sends")
+    assert attempt("OneTooMany").result.proved == DEFAULTS[:-1]
+
+
 def test_send_progress_can_be_asked_for_alone():
     assert attempt("FullLate", property="SendProgress").result.verdicts == {
         "CausalOrder": "proved",

@@ -28,6 +28,7 @@ from precede.checker.render.report import (
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, append_restrictions
 from ..trusted.assumptions import GENERAL_HYPOTHESES
+from ..trusted.requirements import find_send_limit
 from ..trusted.symexec.translation.model_interface import CONTROL, SIGNAL, STATE
 from ..trusted.theories.theory import LIVENESS, REQUIRED, SYSTEM, Conjunct
 from .explanation.hold_back import BufferObstacle
@@ -241,7 +242,10 @@ def list_restrictions(outcome: ProofFindings) -> list[str]:
         return []
     lemmas = [CAUSAL_ORDER.name] if outcome.has_causal_order_lemma else []
     uncompared = describe_uncompared(outcome.uncompared).removeprefix("; ")
-    return [*describe_unchecked([*lemmas, *outcome.names], DEFAULT_PROPERTIES), *filter(None, [uncompared])]
+    clauses = describe_unchecked([*lemmas, *outcome.names], DEFAULT_PROPERTIES)
+    if SEND_PROGRESS.name in outcome.proved and (limit := find_send_limit(outcome.question)):
+        clauses.append(f"SendProgress covers only the {counted(limit, 'send')} that the class declares")
+    return [*clauses, *filter(None, [uncompared])]
 
 
 def _format_hypotheses(outcome: ProofFindings) -> Iterator[str]:

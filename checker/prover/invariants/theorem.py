@@ -23,8 +23,8 @@ from typing import Any
 
 from precede.checker.core.limits import poll_stuck_calls
 from precede.checker.core.problem import Problem
-from precede.checker.core.properties import UserProperty, select_properties
-from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY
+from precede.checker.core.properties import UserProperty, property_name, select_properties
+from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY, Incidental
 from precede.checker.search.outcome import CheckOutcome
 from precede.checker.support.errors import ModelError, UsageError
 from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason
@@ -191,8 +191,9 @@ class _ProofAttempt:
         if takes_samples:
             self.searches.take_short_samples()
         refuted = self.searches.long_runs.violated
-        # After another property of the theorem, CausalOrder is still worth its proof.
-        if refuted and (CAUSAL_ORDER.name in refuted or not set(refuted) < set(outcome.names)):
+        # After another property that the user has claimed or named, CausalOrder is still worth its proof.
+        chosen = {property_name(item) for item in self.problem.properties if not isinstance(item, Incidental)}
+        if refuted and (CAUSAL_ORDER.name in refuted or not set(refuted) < chosen):
             outcome.reasons = dict.fromkeys(refuted, REFUTED_EARLY)
             return
         if unprovable:

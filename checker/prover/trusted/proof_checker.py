@@ -15,13 +15,16 @@ proposal is believed. For each property, `ProofChecker.check` requires:
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import cache
 from typing import NamedTuple
 
 from precede.checker.core.problem import Problem
-from precede.checker.core.property_records import CAUSAL_ORDER
+from precede.checker.core.property_records import CAUSAL_ORDER, SEND_PROGRESS
 from .condition_solver import RESOURCE_LIMITS, ConditionSolver
-from .requirements import Requirements, list_goals
+from .requirements import Requirements, find_send_limit, list_goals
+from .smt import terms as smt
+from .symexec.translation.model_interface import NUMBER
 from .theories.theory import Condition, Conjunct
 
 MAX_UNDECIDED = 10
@@ -53,7 +56,7 @@ class ProofChecker:
         self._solver = solver
         self._seeds = seeds
         self._theory = solver.theory
-        self._goals_of = cache(lambda name: self._theory.goals_of(name, problem.bounds))
+        self._goals_of = cache(self._list_goals)
         self._proved: list[str] = []  # the names of the properties that are accepted so far
         self.invariant: list[Conjunct] = []
         """The conjuncts of all accepted proofs."""
@@ -67,6 +70,14 @@ class ProofChecker:
         """The properties to prove, in order. CausalOrder is first if the theory assumes it, even if nobody asked."""
         lemma = [CAUSAL_ORDER.name] if self._theory.assumes_causal_order else []
         return list(dict.fromkeys([*lemma, *list_goals(self._problem)]))
+
+    def _list_goals(self, name: str) -> list[Condition] | None:
+        goals = self._theory.goals_of(name, self._problem.bounds)
+        limit = find_send_limit(self._problem) if name == SEND_PROGRESS.name else None
+        if not (goals and limit and self._theory.has_real_numbers):
+            return goals
+        is_allowed = smt.le(NUMBER, smt.constant(limit))
+        return [replace(goal, assumed=(*goal.assumed, is_allowed)) if goal.step == "send" else goal for goal in goals]
 
     def target_of(self, name: str) -> Target | None:
         """Return what proves the property; None if this theory cannot prove it."""

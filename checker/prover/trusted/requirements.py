@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from precede.checker.core.problem import Problem
+from precede.checker.core.problem_options import read_declarations
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import (
     AGREEMENT,
@@ -54,6 +55,11 @@ def list_goals(problem: Problem) -> list[str]:
     """Return the names of the properties to prove. SendProgress may count although it is not among `properties`."""
     implied = [SEND_PROGRESS.name] if problem.checks_senders else []
     return list(dict.fromkeys([*map(property_name, problem.properties), *implied]))
+
+
+def find_send_limit(problem: Problem) -> int | None:
+    """Return the most sends that the model's class is made for. SendProgress demands no further ones."""
+    return read_declarations(problem.calls.model).get("sends")
 
 
 def require_provable(problem: Problem) -> None:

@@ -171,3 +171,11 @@ class FullLate(Clocks):
 
 class Waived(FullLate):
     waives = ("SendProgress",)
+
+
+class Declared(FullLate):
+    sends = LATE
+
+
+class OneTooMany(FullLate):
+    sends = LATE + 1

@@ -16,6 +16,7 @@ from functools import cache
 from typing import NamedTuple
 from unittest.mock import patch
 
+from precede import prove
 from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base import sampling as direct_sampling
@@ -104,6 +105,11 @@ def require_proof(model, **options) -> Proof:
         outcome = theorem.prove_model(build_problem(model, **{"sends": 2} | options), seeds=1)
     assert outcome.verdict == "proved", (outcome.reasons, outcome.outside, outcome.stopped, outcome.violated)
     return Proof(outcome, strategies[-1])
+
+
+def prove_claims_of(model):
+    """Try a quick proof of what a model claims, without Integrity and SendProgress."""
+    return prove(model, property=build_problem(model).properties, sends=2, seeds=1)
 
 
 def parse_options(words: list[str]) -> dict:

@@ -125,6 +125,8 @@ class Theory(ABC):
     """Statements such as "no send happens". If Z3 proves all of one list, the hypotheses contradict each other."""
     assumes_causal_order = True
     """Whether the axioms assume that all earlier deliveries were in causal order. That must then be proved first."""
+    has_real_numbers = True
+    """Whether NUMBER is the number that a message has in the run."""
     lemmas: Sequence[str] = ()
     """What a proof in this theory assumes besides the usual, for the report; see trusted/assumptions.py."""
     self_addressed = "forbidden"

@@ -43,6 +43,7 @@ def ignores_message_numbers(algorithm: SymbolicAlgorithm) -> bool:
 class EventConditions(DirectConditions):
     """Verification conditions in which a receipt is the delivery followed by the send to nobody."""
 
+    has_real_numbers = False
     pasts = axioms.PAST_AFTER | {"receive": _PAST_AFTER_DELIVERY.after_send(ME, _NEXT_NUMBER)}
     """The causal past of ME after each step."""
     # What Z3 may assume at a delivery: it keeps causal order, and the extra message has no destination and ME's past.
