@@ -228,7 +228,10 @@ WITNESSES = {
         "each internal step": [network(models.Spins, DELIVERY, BUFFERED)],
     },
     "network/send_conditions": {
-        "SEND_IS_ACCEPTED": [network(models.Once, PROGRESS, UNBUFFERED, crashes=1)],
+        "SEND_IS_ACCEPTED": [
+            network(models.Once, PROGRESS, UNBUFFERED, crashes=1),
+            network(models.EchoesRelease, PROGRESS, CLOCKED + given.RELEASED),
+        ],
         "rendezvous": [network(models.RefusesRendezvous, PROGRESS, CLOCKED, channel="rendezvous")],
         "a signal never waits": [network(models.RefusesRelease, PROGRESS, CLOCKED + given.RELEASED)],
         "SEND_AT_REST": [network(models.Once, PROGRESS, UNBUFFERED)],

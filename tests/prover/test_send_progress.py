@@ -57,7 +57,7 @@ def test_the_verdict_names_what_is_left_out(name, options, clause):
 def test_send_progress_covers_exactly_the_sends_that_the_class_declares():
     found = attempt("Declared")
     assert found.proved and found.restrictions[0].startswith("SendProgress covers only the 1,000,000 sends")
-    assert attempt("OneTooMany").result.proved == DEFAULTS[:-1]
+    assert attempt("OneTooFew").result.proved == DEFAULTS[:-1]
 
 
 def test_send_progress_can_be_asked_for_alone():

@@ -177,5 +177,6 @@ class Declared(FullLate):
     sends = LATE
 
 
-class OneTooMany(FullLate):
-    sends = LATE + 1
+class OneTooFew(Declared):
+    def send(self, state, message):
+        return None if message.number == LATE else super().send(state, message)
