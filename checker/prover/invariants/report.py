@@ -15,7 +15,7 @@ from dataclasses import replace
 from rich.text import Text
 
 from precede.checker.core.departures import describe_departures, readings_suffix
-from precede.checker.core.property_records import CAUSAL_ORDER
+from precede.checker.core.property_records import CAUSAL_ORDER, DELIVERY, INTEGRITY, SEND_PROGRESS
 from precede.checker.core.result import describe_unchecked
 from precede.checker.render import report
 from precede.checker.render.report import (
@@ -28,6 +28,7 @@ from precede.checker.render.report import (
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, append_restrictions
 from ..trusted.assumptions import GENERAL_HYPOTHESES
+from ..trusted.requirements import find_send_limit
 from ..trusted.symexec.translation.model_interface import CONTROL, SIGNAL, STATE
 from ..trusted.theories.theory import LIVENESS, REQUIRED, SYSTEM, Conjunct
 from .explanation.hold_back import BufferObstacle
@@ -50,6 +51,8 @@ COMMON_NOTES = {
     REQUIRED: f'a message to d is "{REQUIRED}" until its delivery at d, or a later message to d, is in the causal past'
 }
 """The footnotes that any proof may need, by the term that each explains. A strategy adds its own `notes`."""
+DEFAULT_PROPERTIES = (CAUSAL_ORDER.name, DELIVERY.name, INTEGRITY.name, SEND_PROGRESS.name)
+"""What a reader takes "proved" to cover, unless the verdict says otherwise."""
 MAX_LOST_SHOWN = 3
 """How many of the guesses that could not be proved are printed."""
 INTERNAL_ERROR = "this is a fault of precede: please report it"
@@ -132,7 +135,7 @@ def _summarise_whole_model(outcome: ProofFindings, rule: RuleResult) -> Iterator
     yield from _format_searches(outcome)
     if outcome.remedy and not (outcome.remedy.is_limit or outcome.remedy.direct_model):
         yield from outcome.remedy.lines()
-    if rule.covers(outcome):
+    if rule.covers(outcome) and not outcome.has_undeclared_size:
         yield "\nwith --rule this result has exit code 0; --verbose shows how to rewrite the rule as a proved model"
 
 
@@ -201,6 +204,8 @@ def _format_verdicts(outcome: ProofFindings) -> Iterator[str | Text]:
         yield from warning_lines(outcome.warnings)
     else:
         word = "proved" if outcome.verdict == Verdict.PROVED else "open: neither proved nor refuted"
+        if outcome.has_undeclared_size and outcome.proved == outcome.names:
+            word = "open for other numbers of processes; proved"
         scope = describe_proof_scope(bounds, outcome.question.size)
         if outcome.question.calls.model.semantic:
             scope += ", ordering only messages that depend on each other"
@@ -212,7 +217,7 @@ def _format_verdicts(outcome: ProofFindings) -> Iterator[str | Text]:
         yield ""
         yield from _format_property_table(outcome)
     if outcome.stopped and outcome.verdict == Verdict.PROVED:
-        yield f"\nthe proof stands, but the search for a blocked sender is incomplete: {outcome.stopped}"
+        yield f"\nthe proof stands, but its tests in long runs are incomplete: {outcome.stopped}"
     elif outcome.stopped:
         yield f"\nincomplete: {outcome.stopped}"
 
@@ -237,7 +242,10 @@ def list_restrictions(outcome: ProofFindings) -> list[str]:
         return []
     lemmas = [CAUSAL_ORDER.name] if outcome.has_causal_order_lemma else []
     uncompared = describe_uncompared(outcome.uncompared).removeprefix("; ")
-    return [*describe_unchecked(lemmas, outcome.unchecked), *filter(None, [uncompared])]
+    clauses = describe_unchecked([*lemmas, *outcome.names], DEFAULT_PROPERTIES)
+    if SEND_PROGRESS.name in outcome.proved and (limit := find_send_limit(outcome.question)):
+        clauses.append(f"SendProgress covers only the {counted(limit, 'send')} that the class declares")
+    return [*clauses, *filter(None, [uncompared])]
 
 
 def _format_hypotheses(outcome: ProofFindings) -> Iterator[str]:

@@ -23,8 +23,8 @@ from typing import Any
 
 from precede.checker.core.limits import poll_stuck_calls
 from precede.checker.core.problem import Problem
-from precede.checker.core.properties import UserProperty, select_properties
-from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY
+from precede.checker.core.properties import UserProperty, property_name, select_properties
+from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY, Incidental
 from precede.checker.search.outcome import CheckOutcome
 from precede.checker.support.errors import ModelError, UsageError
 from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason
@@ -80,12 +80,12 @@ def prove_model(
     tests_open: bool = True,
     has_default_bound: bool = False,
     takes_samples: bool = False,
-    also_sought: Sequence[str | UserProperty] = (),
 ) -> Outcome:
     """Prove the problem's properties, and CausalOrder if the model claims it, for any number of processes and messages.
 
-    No other property gets a verdict, except a hint that is violated. The problem's bound applies only to the searches
-    before and after the proof. If it allows a crash, the proof covers any number of them.
+    SendProgress is among them if the problem `checks_senders`. No other property gets a verdict, except a hint that is
+    violated. The problem's bound applies only to the searches before and after the proof. If it allows a crash, the
+    proof covers any number of them.
 
     - `hints` are further candidates for the invariant.
     - Z3 must confirm the proof under so many random `seeds`, and `effort` multiplies its resource limits.
@@ -93,10 +93,9 @@ def prove_model(
     - `may_lower_sends` gives the searches fewer sends if relays or crashes make them large.
     - `keep_induction` keeps the samples and the search, which are large, in the outcome, for `explain_outcome`.
     - `tests_refused` searches for a counterexample even if the model cannot be translated.
-    - `tests_open` searches for one if a property stays open, and for a blocked sender in any case.
+    - `tests_open` searches for one if a property stays open.
     - `has_default_bound` lets that search cover all that a plain `precede check` does.
     - With `takes_samples`, the small sizes of the samples beyond the bound come before the proof.
-    - `also_sought` are properties that are only searched, and get a verdict if they are violated.
 
     Raises UsageError for assumptions or properties that no proof covers, and the errors of a model or a property.
     """
@@ -105,7 +104,7 @@ def prove_model(
         problem = replace(problem, properties=tuple(dict.fromkeys((CAUSAL_ORDER.name, *problem.properties))))
     outcome, started = Outcome(problem, seeds), time.monotonic()
     searches = Searches(outcome, effort, None if seconds is None else started + seconds, on_text)
-    searches.has_default_bound, searches.also_sought = has_default_bound, also_sought
+    searches.has_default_bound = has_default_bound
     attempt = _ProofAttempt(searches, hints)
     # The time limit must also end a call of the model that never returns.
     time_limit = nullcontext() if seconds is None else poll_stuck_calls(lambda _: searches.seconds_left())
@@ -172,7 +171,6 @@ class _ProofAttempt:
         # Creating a strategy translates the model, so they are made on demand. `lookahead` peeks without using one up.
         strategies, lookahead = tee(self._all_strategies())
         properties = [*self.problem.properties, *(hint for hint in self.hints if hint.name not in outcome.names)]
-        properties += self.searches.also_sought
         max_states = None if self.loaded.model.direct else INITIAL_STATE_LIMIT
         bounded = self.searches.model_check(self.problem, properties, max_states)
         unprovable = find_unprovable([*self.problem.properties, *self.hints])
@@ -193,8 +191,9 @@ class _ProofAttempt:
         if takes_samples:
             self.searches.take_short_samples()
         refuted = self.searches.long_runs.violated
-        # After another property of the theorem, CausalOrder is still worth its proof.
-        if refuted and (CAUSAL_ORDER.name in refuted or not set(refuted) < set(outcome.names)):
+        # After another property that the user has claimed or named, CausalOrder is still worth its proof.
+        chosen = {property_name(item) for item in self.problem.properties if not isinstance(item, Incidental)}
+        if refuted and (CAUSAL_ORDER.name in refuted or not set(refuted) < chosen):
             outcome.reasons = dict.fromkeys(refuted, REFUTED_EARLY)
             return
         if unprovable:
