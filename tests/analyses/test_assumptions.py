@@ -50,7 +50,11 @@ def test_recomputing_a_row_gives_the_stored_cells(stored, model):
     assert list(compute_cells(model)) == list(stored.get_row(model).values())
 
 
-FINISHED_CELLS = [(c.model, c.switch) for c in read_table(STORED_TABLE).list_cells() if "the limit of" not in c.note]
+FINISHED_CELLS = [
+    pytest.param(cell.model, cell.switch, marks=[pytest.mark.samples] * cell.beyond)
+    for cell in read_table(STORED_TABLE).list_cells()
+    if "the limit of" not in cell.note
+]
 """The cells whose search ends below the limit on states. `precede assumptions --check` also recomputes the others."""
 
 
@@ -87,6 +91,7 @@ def test_models_made_for_unordered_channels_hold_on_every_channel(stored):
         if model.channel == "unordered"
     }
     assert channels.pop("null") == channels.pop("abcast") == channels.pop("partisan") == {"violated"}
+    assert channels.pop("chains-two") == {"violated"}  # its order is weaker, which shows with 4 processes
     assert channels.pop("ks-lookahead") == {"violated", "holds"}  # with FIFO channels, its violation takes 4 sends
     assert channels.pop("birman-joseph-stable") == {"incomplete"}
     assert set(map(frozenset, channels.values())) == {frozenset({"holds"})}
@@ -110,7 +115,9 @@ def test_some_algorithms_survive_a_duplicate(stored):
 
 
 def test_a_crash_leaves_the_others_waiting_only_where_someone_passes_messages_on(stored):
-    stuck = {name for name in CATALOG if stored.cells[name, "crash"].verdict == "stuck"}
+    cells = [cell for cell in stored.list_cells() if (cell.switch, cell.verdict) == ("crash", "stuck")]
+    assert {cell.model for cell in cells if cell.beyond} == {"sa-phases", "hybrid-buffering", "isolated-buffers"}
+    stuck = {cell.model for cell in cells if not cell.beyond}
     assert stuck == {"centralised", "hierarchical", "separators", "mattern-fuenfrocken", "mostefaoui-raynal", "lamport"}
 
 

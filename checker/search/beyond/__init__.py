@@ -6,7 +6,8 @@ fixed, so the answer repeats.
 
 - Where to look: `numbers` finds the model's limits, `sizes` shares out the `work`, and `random_plans` draws the plans.
 - Running: `player` plays a plan on a `fast_run` with its `ledger`, or on a `reference_run`. Both use `calls`, and
-  `subject` sets them up. `sample` takes the runs of one size, and `sampling` all sizes, on two processors.
+  `subject` sets them up. `livelock` judges a cycle with a refused send.
+  `sample` takes the runs of one size, and `sampling` all sizes, on two processors.
 - The verdict: `counterexample` confirms a failure, after `plan_shrinking`, and records it whole or as an `excerpt`.
   `replay` plays a stored one again. `result` says what was covered.
 """

@@ -90,7 +90,8 @@ class FastRun(PlanRun):
 
     def fork(self) -> Self:
         twin = copy(self)
-        twin.calls = copy(self.calls)
+        twin.calls, twin.on_step = copy(self.calls), None
+        twin.calls.refusals = set()
         twin.states = {p: self.calls.copy_state(state) for p, state in self.states.items()}
         twin.ledger, twin.in_transit, twin._arrived = self.ledger.fork(), dict(self.in_transit), set(self._arrived)
         twin._shared_until = self.packet_count

@@ -50,7 +50,7 @@ class PlanRun(ABC):
 
     @abstractmethod
     def fork(self) -> Self:
-        """Return a run that goes on independently. This one must take no further step."""
+        """Return a run that goes on independently. It is invalid once this one takes a further step."""
 
     @abstractmethod
     def may_send(self, process: int) -> bool:

@@ -17,6 +17,7 @@ from precede.checker.core.protocols import MAX_CUT_PACKETS, is_crash_notice
 from precede.checker.core.semantics.system import FAULT_KINDS
 from precede.checker.core.trace.plan import Fault, Phase, Plan, Send
 from precede.models import Model, Packet, Signal
+from .livelock import is_blocked_for_ever
 from .plan_run import PlanRun
 
 NO_PACKETS = range(0)
@@ -190,7 +191,8 @@ class Player:
                 if run.deliveries > deliveries or self._due:
                     steps_to.clear()
                 if (loop := steps_to.setdefault(run.freeze(), run.steps)) < run.steps:
-                    run.judge_rest(self._select_blocked(self._watched), loop)
+                    blocked = self._select_blocked(self._watched)
+                    run.judge_rest(blocked if blocked and is_blocked_for_ever(run, blocked) else None, loop)
                     return False
                 if len(steps_to) > CYCLE_ROUNDS + IDLE_ROUNDS * len(self._processes) + run.backlog:
                     raise Stalled

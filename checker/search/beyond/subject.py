@@ -78,7 +78,7 @@ class Subject:
         calls, bounds = problem.calls, problem.bounds
         self.problem, self.model = problem, calls.model
         self.declared = read_declarations(calls.loaded.model) | dict(declared or {})
-        sends = max(bounds.sends, self.declared.get("sends", LongBounds.max_sends))
+        sends = max(bounds.sends, min(self.declared.get("sends", NO_LIMIT), LongBounds.max_sends))
         self.bounds = widen_bounds(bounds, sends=sends)
         self.process_counts = self._select_process_counts(processes)
         senders = (

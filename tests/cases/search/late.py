@@ -219,3 +219,25 @@ class Touching(Model):
         is_ready = all(need <= have for need, have in zip(packet.control, state))
         state[packet.sender - 1] += 1
         return Step(state, delivered=[packet.message]) if is_ready else None
+
+
+class Starving(Plain):
+    """A token goes round at random, but nobody may send more than eight messages."""
+
+    direct = False
+
+    def start(self, me, processes):
+        return me, processes, me == 1
+
+    def send(self, state, message):
+        return super().send(state, message) if state[2] and message.number <= 8 else None
+
+    def receive(self, state, packet):
+        return Step(state, delivered=[packet.message])
+
+    def internal(self, state):
+        me, processes, holds = state
+        return [Step((me, processes, False), [Signal(me, d, None)]) for d in range(1, processes + 1) if holds and d != me]
+
+    def signal(self, state, signal):
+        return Step((*state[:2], True))

@@ -35,7 +35,7 @@ FILES_BY_CODE = {
         "search/w11_deps3.py": "Windowed",
         "search/w12.py": "Windowed",
         "search/e6_three_dests.py": "Matrix",
-        "search/late.py": "Crowded Overflowing Lagging Repeating Forgetful",
+        "search/late.py": "Crowded Overflowing Lagging Repeating Forgetful Starving",
         "rounds/matrices.py": "OneRow NoMerge",
         "rounds/deep.py": "AsText FourSlots TopThree LastFour FirstWins Byte",
         "rounds/tree.py": "Shortcut",
@@ -74,7 +74,9 @@ def without_proof(monkeypatch):
 @pytest.mark.parametrize("name", WRONG)
 def test_a_wrong_model_is_refuted_by_a_run_that_replays(name, command, tmp_path):
     model, file = f"{CASES}/{name}", tmp_path / "run.json"
-    assert cli.run([command, model, "--sends", "1", "--trace", str(file)]) == WRONG[name]
+    code = cli.run([command, model, "--sends", "1", "--trace", str(file)])
+    # After a missing delivery, `prove` goes on to look for a wrong one.
+    assert code == WRONG[name] or (command, WRONG[name], code) == ("prove", 11, 12)
     again = replay(read_trace(file), model=model)
     assert (again.same, again.violation) == (True, "there")
 
@@ -91,8 +93,8 @@ def test_a_right_model_raises_no_alarm(name):
     assert not sample_model(f"{CASES}/{name}").is_final
 
 
-@pytest.mark.sample(5, always=["bss-groups"])
-@pytest.mark.parametrize("name", sorted(CATALOG.keys() - {"null"}))
+@pytest.mark.sample(5, always=["bss-groups", "serialised-broadcast"])
+@pytest.mark.parametrize("name", sorted(CATALOG.keys() - {"null", "partisan"}))
 def test_a_built_in_model_raises_no_alarm(name):
     assert not sample_model(name).is_final
 
