@@ -215,7 +215,9 @@ class _Experiments:
         """Take the steps that must happen, and return whether all is then delivered."""
         for _ in range(MAX_FURTHER_STEPS + 3 * len(self.steps)):
             receipts = (run.build_receipt(one, 0) for one in run.in_transit.values() if run.receivable(one))
-            event = next(receipts, None) or next(iter(run.forced_internals() or run.enabled_joints()), None)
+            event: Event | None = next(receipts, None)
+            if event is None:
+                event = next(iter(list[Event](run.forced_internals() or run.enabled_joints())), None)
             if event is None:
                 has_faults = not any(isinstance(step.event, FaultEvent) for step in postponed)
                 can_send = self.blocked is None or run.ways_to_send(self.blocked.process, self.blocked.dests) > 0
