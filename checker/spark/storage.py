@@ -8,7 +8,7 @@ import shutil
 import stat
 import sys
 import uuid
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path, PurePosixPath
 from typing import Any
@@ -108,14 +108,15 @@ def require_own_files(folder: StoragePath, kinds: Mapping[str, Kind]) -> None:
         require_outputs(Output("--out", folder / name, kind) for name, kind in kinds.items())
 
 
-def require_own_tables(folder: StoragePath, names: Iterable[str], first_column: str) -> None:
-    """Like `require_own_files`, for Parquet files. Ours begin with this column, and come from Arrow without pandas."""
+def require_own_tables(folder: StoragePath, names: Iterable[str], first_columns: Collection[str]) -> None:
+    """Like `require_own_files`, for Parquet files. Ours begin with such a column, and come from Arrow alone."""
     from pyarrow import ArrowException, parquet
 
     def is_own(file: Path) -> bool:
         with suppress(OSError, ArrowException), parquet.ParquetFile(arrow_source(file)) as table:
             schema, writer = table.schema_arrow, table.metadata.created_by
-            return schema.names[:1] == [first_column] and schema.pandas_metadata is None and "arrow" in writer
+            is_first_known = any(name in first_columns for name in schema.names[:1])
+            return is_first_known and schema.pandas_metadata is None and "arrow" in writer
         return False
 
     if isinstance(folder, Path):

@@ -50,6 +50,9 @@ def transition_matches(conditions, transition, interpretation, tables_after):
     changes = {symbol: conditions.globalise(term) for symbol, term in conditions.steps[transition].items()}
     changed = [s for s in {*changes, *tables_after} if s not in conditions.redundant_fields and ".entry" not in s.name]
     changed = [s for s in changed if s not in (axioms.OLDER, axioms.AHEAD) or conditions.is_fifo]
+    # The counts of signals are no part of a transition. They are updated for each formula, and only under a proviso.
+    counts = {axioms.count_symbol(kind) for kind in range(len(conditions.protocol.signals))}
+    changed = [s for s in changed if s not in counts]
     for choice in transition.handler.choices:
         next(bind_solutions(interpretation, choice.names, choice.formula))
     return any(

@@ -49,7 +49,7 @@ def take_steps(model, seed, steps, processes=4, is_broadcast=True):
     return group
 
 
-def remove(group, *dead, rounds=8):
+def remove(group, *dead, rounds=20):
     survivors = [member for member in group.members if member not in dead]
     for member in survivors:
         group.cores[member].change_members(survivors, epoch=2)

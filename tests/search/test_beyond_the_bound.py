@@ -93,7 +93,7 @@ def test_a_bug_with_more_sends_gets_no_advice_that_hides_it():
 def test_the_step_to_list_is_the_one_that_drops_the_message(capsys):
     assert cli.run(["check", f"{CHAINS}/deep.py:Ring", "--sends", "2", "--workers", "1"]) == 11
     out = capsys.readouterr().out
-    assert re.search(r"in step (\d+), process \d dropped it.*--step \1", out, re.DOTALL)
+    assert re.search(r"step (\d+) at \d, [^\n]* drops it.*--step \1", out, re.DOTALL)
 
 
 def test_an_idle_poll_does_not_keep_a_run_from_ending(monkeypatch):

@@ -37,6 +37,8 @@ from .stored_inputs import explain_other_origin, find_other_input
 INPUTS_FILE = "audit.json"
 SUMMARY_FILE = "summary.json"
 VIOLATIONS_FILE = "violations.parquet"
+FIRST_COLUMNS = ("execution", "kind")
+"""Those of the tables of a causal audit, and of an audit of sequences."""
 TABLE_FILES = ("executions.parquet", "problems.parquet", VIOLATIONS_FILE)
 MAX_FILES = 1000
 """The most diagrams, and the most ShiViz logs, to write as separate files. The parts contain all of them."""
@@ -48,7 +50,7 @@ class AuditStore:
 
     def __init__(self, folder: StoragePath, inputs: dict[str, Any], user_files: UserFiles | None = None) -> None:
         """Open the folder. Raises UsageError if it holds something else, EnvironmentProblem if it is not writable."""
-        storage.require_own_tables(folder, TABLE_FILES, first_column="execution")
+        storage.require_own_tables(folder, TABLE_FILES, FIRST_COLUMNS)
         self.out = folder
         self.folder = folder  # where this audit writes
         self.inputs = inputs
@@ -144,7 +146,7 @@ class SequenceStore:
     def claim(self, inputs: dict[str, Any]) -> None:
         """Create the folder. Raises UsageError if it holds something else, EnvironmentProblem if that fails."""
         self.inputs = inputs
-        storage.require_own_tables(self.folder, [VIOLATIONS_FILE], first_column="kind")
+        storage.require_own_tables(self.folder, [VIOLATIONS_FILE], FIRST_COLUMNS)
         try:
             _require_same_audit(self.folder, inputs, has_user_code=False)
             self.folder.mkdir(parents=True, exist_ok=True)

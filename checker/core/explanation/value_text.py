@@ -136,7 +136,8 @@ def _format_anew(value: Any) -> str:
     try:
         if hasattr(type(value), "__array_interface__"):  # of NumPy, whose own text takes several lines
             value = value.tolist()
-        encoded = encode(value, depth=1, classes=NAMED_CLASSES)
-        return repr(encoded) if value is None or type(value) is str else format_named(encoded)
+        if value is None or type(value) is str:
+            return repr(value and hide_environment(value))
+        return format_named(encode(value, depth=1, classes=NAMED_CLASSES))
     except Exception:  # a local variable may hold anything, such as a value that contains itself
         return f"a {type(value).__name__}"

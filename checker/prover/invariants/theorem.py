@@ -204,7 +204,7 @@ class _ProofAttempt:
             self._try_strategies(strategies)
         if self.is_lemma_refuted:
             self._explain_refuted_lemma()
-        if tests_open:
+        if tests_open and outcome.verdict != Verdict.UNSUPPORTED:
             self._search_counterexample()
             self.searches.finish_long_runs()
 

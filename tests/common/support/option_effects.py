@@ -133,6 +133,7 @@ class Trial:
             def record(*arguments: Any, **keywords: Any) -> Any:
                 calls.add(f"{name} {pick(*arguments, **keywords)!r}")
                 if stops:
+                    calls.add(str(sorted(path.name for path in self.inputs.iterdir())))  # a refusal removes new ones
                     raise EnvironmentProblem("stopped by the test")
                 return original(*arguments, **keywords)
 

@@ -37,7 +37,7 @@ Ping, Pong = make_dataclass("Ping", [], frozen=True), make_dataclass("Pong", [],
         (Enum("Phase", "ON").ON, "ON", "Phase(ON) -> ON"),
         (1, True, "1 -> True"),
         (1, 1.0, "1 -> float(1.0)"),
-        (1, "1", "1 -> str(1)"),
+        (1, "1", "1 -> '1'"),
         (0.0, -0.0, "0.0 -> -0.0"),
     ],
 )

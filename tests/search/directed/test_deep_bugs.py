@@ -227,8 +227,8 @@ def test_a_search_with_restarts_is_known_to_be_long_after_its_head_start(tmp_pat
         assert share.is_long == is_long
 
 
-def test_a_lost_packet_is_announced_at_once_and_ends_nothing(at_once):
-    search = PausedSearch("rst", losses=1, properties=("CausalOrder", "Delivery"))
+def test_a_lost_packet_is_announced_at_once_and_named_properties_go_on(at_once):
+    search = PausedSearch("rst", is_named=True, losses=1, properties=("CausalOrder", "Delivery"))
     result = search.run(1, 4_000)
     assert (result.search, list_violated(result), result.exit_code) == ("bfs", ["Delivery"], 11)
     first, last = search.log.getvalue().splitlines()
@@ -248,7 +248,8 @@ def test_ctrl_c_ends_a_check_with_the_counterexample_that_it_has_shown(at_once):
                 signal.raise_signal(signal.SIGINT)
 
     shown = []
-    report = run_check(CheckOptions(model="rst", sends=6, losses=1, workers=1), Impatient())
+    options = CheckOptions(model="rst", sends=6, losses=1, workers=1, properties=("CausalOrder", "Delivery"))
+    report = run_check(options, Impatient())
     assert (report.exit_code, report.result.stopped) == (11, "interrupted")
     assert shown[0] == report.format_known_violation()
 
