@@ -132,6 +132,9 @@ class PlainCalls(ModelCalls):
                 result = self._detach_result(method, result)
         except BaseException as error:
             raise_if_stop(error)
+            is_stopped = any(isinstance(one, CallStopped) for one in (error, error.__cause__))
+            if is_stopped and not self.has_small_states:  # the limit is a time, and would not repeat
+                raise OutOfWork from None
             if isinstance(error, ModelError):
                 raise
             raise self._error_from_exception(method, error) from error
@@ -179,11 +182,6 @@ class PlainCalls(ModelCalls):
         sender, to, message, control = packet
         copied = self._pure.snapshot(method, control, "packet")
         return packet if copied is control else tuple.__new__(Packet, (sender, to, message, copied))
-
-    def _error_from_exception(self, method: str, error: BaseException) -> ModelError:
-        if isinstance(error, CallStopped) and not self.has_small_states:  # the limit is a time, and would not repeat
-            raise OutOfWork from None
-        return super()._error_from_exception(method, error)
 
     def _weigh(self, step: Step, alternatives: int) -> None:
         """Set the price of the calls from now on."""
