@@ -16,6 +16,8 @@ from .work import NO_LIMIT, Line, OutOfWork, WorkMeter
 OVERDRAFT, MAX_OVERDRAFT = 1, 2_000_000
 """To finish a run, a size may exceed its work by this share, and by no more than that."""
 MIN_RUN_WORK = 300_000
+LEAST_RUN_COST = 1500
+"""It takes time to draw a run, even if the bounds allow it hardly a step."""
 PUMP_SHARE, WITHHOLDING_PUMP_SHARE = 0.9, 0.45
 """Of the work that is left, a pump may use this share. If it withholds packets, these have yet to arrive."""
 MIN_ENDINGS, MAX_ENDINGS = 3, 200
@@ -72,7 +74,7 @@ class _Sampler:
     def has_work(self, trials: int) -> bool:
         """Return whether a further run is due."""
         if self._size.runs is None:
-            return self.meter.used < self._size.work
+            return max(self.meter.used, LEAST_RUN_COST * max(trials, self.sample.runs)) < self._size.work
         return self.sample.runs < self._size.runs and trials < 2 * self._size.runs
 
     def _count_work_left(self) -> float:
