@@ -239,7 +239,8 @@ class _Experiments:
             alike = [one for one in run.on_channel(real.packet.sender, real.packet.to) if one.message == real.message]
             if not alike:
                 return False
-            transit = next((one for one in alike if one.key == real.key), alike[0])
+            # To compare two headers that nest their history may take exponential time. Their hashes are cached.
+            transit = next((one for one in alike if hash(one.key) == hash(real.key)), alike[0])
             if isinstance(event, FaultEvent):
                 event = FaultEvent(event.kind, event.process, event.sender, run.place_of(transit))
             else:

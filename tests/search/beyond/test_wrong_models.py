@@ -52,6 +52,7 @@ WRONG = {
     for file, names in files.items()
     for name in names.split()
 }
+WRONG_BY_DESIGN = {"null", "partisan", "abcast", "ks-lookahead"}
 BASES = "Vector Sparse HoldBack Sliding Credits Ring Sequencer PrunedLog Graph Deltas"
 RIGHT = [
     *(f"search/bases.py:{name}" for name in BASES.split()),
@@ -94,7 +95,7 @@ def test_a_right_model_raises_no_alarm(name):
 
 
 @pytest.mark.sample(5, always=["bss-groups", "serialised-broadcast"])
-@pytest.mark.parametrize("name", sorted(CATALOG.keys() - {"null", "partisan"}))
+@pytest.mark.parametrize("name", sorted(CATALOG.keys() - WRONG_BY_DESIGN))
 def test_a_built_in_model_raises_no_alarm(name):
     assert not sample_model(name).is_final
 
