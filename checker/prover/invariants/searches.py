@@ -19,7 +19,7 @@ from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY
+from precede.checker.core.property_records import CAUSAL_ORDER, MINIMALITY, SEND_PROGRESS
 from precede.checker.render.report import explain_incomplete
 from precede.checker.search.default_check import check_briefly, find_default_bounds
 from precede.checker.search.dispatch import check_problem
@@ -168,6 +168,8 @@ class Searches:
                 outcome.long_runs, outcome.violation_code = samples, samples.violation_code
                 outcome.trace = replace(samples.violation, source="precede prove")
             outcome.violated = list(dict.fromkeys([*outcome.violated, samples.violated]))
+            if outcome.sending and samples.violated == SEND_PROGRESS.name and (found := samples.violation.violation):
+                outcome.sending = outcome.sending._replace(blocked=True, explanation=found.explanation)
 
     def test_refused_model(self) -> None:
         """Search for a counterexample in a model that cannot be translated. The progress line says so meanwhile."""

@@ -133,19 +133,15 @@ class ExcerptRecorder:
         """Return the recorded steps. They have the packets that one of them takes, or that are still in transit."""
         shown = [number for number in self._packets if number in self._taken or number in self._run.in_transit]
         numbers = {old: new for new, old in enumerate(shown, 1)}
-        return tuple(
-            replace(
-                step,
-                taken=step.taken and numbers[step.taken],
-                packets=tuple(
-                    replace(one, number=numbers[one.number]) for one in step.packets if one.number in numbers
-                ),
-                waiting=tuple(
-                    one._replace(packet=numbers[one.packet]) for one in step.waiting if one.packet in numbers
-                ),
-            )
-            for step in self._steps
-        )
+        return tuple(_renumber_packets(step, numbers) for step in self._steps)
+
+
+def _renumber_packets(step: TraceStep, numbers: dict[int, int]) -> TraceStep:
+    """Return a step with only the packets that have a new number."""
+    packets = tuple(replace(one, number=numbers[one.number]) for one in step.packets if one.number in numbers)
+    waiting = tuple(one._replace(packet=numbers[one.packet]) for one in step.waiting if one.packet in numbers)
+    taken = None if step.taken is None else numbers[step.taken]
+    return replace(step, taken=taken, packets=packets, waiting=waiting)
 
 
 def build_event(move: Move, alternative: int = 0) -> Event:

@@ -98,7 +98,8 @@ class Subject:
         # One fault among fewer processes is a larger share of them than the user has asked about.
         fewest = bounds.processes if any(bounds.faults) or "processes" in self.declared else 2
         counts = range(fewest, 1 + min(self.declared.get("processes", NO_LIMIT), LongBounds.max_processes))
-        return sorted({bounds.processes, *(counts if allowed is None else (n for n in allowed if n in counts))})
+        chosen = set(counts) if allowed is None else set(counts).intersection(allowed)
+        return sorted(chosen | {bounds.processes})
 
     def fit_processes(self, wanted: int, is_fast: bool) -> int:
         """Return the allowed number of processes that is nearest to the `wanted` one."""

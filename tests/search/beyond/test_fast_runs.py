@@ -45,3 +45,16 @@ def test_both_runs_agree_on_random_plans(case):
         assert fast == play(subject, plan, is_fast=False), plan
         failures += fast[0]
     assert bool(failures) == is_wrong
+
+
+def test_a_needless_delay_of_a_fast_run_is_one_of_the_reference():
+    """The converse is false: the reference finds some that a fast run misses."""
+    subject, failures = Subject(build_problem("sa", properties=["NoNeedlessDelay"])), 0
+    for seed in choose_seeds(25):
+        trial = Trial(subject, Size(4, 0, True, 0), seed, seed)
+        opening = trial.draw_opening()
+        plan = Plan(4, (*opening, *trial.draw_ending(opening, 1)))
+        is_fast_wrong, is_wrong = (play(subject, plan, is_fast)[0] for is_fast in (True, False))
+        assert is_wrong or not is_fast_wrong, plan
+        failures += is_fast_wrong
+    assert failures
