@@ -27,6 +27,7 @@ class Peer:
                 self.try_deliver(out)
                 return
 class M(Model):
+    sends = 300  # a backlog of 1,000 would exceed the stack of Python
     direct, load = False, "broadcast"
     def start(self, me, processes):
         return Peer(me, Clock((0,) * processes))
