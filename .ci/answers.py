@@ -5,8 +5,6 @@ of earlier commits too, so it uses few internal names. If one is gone, it ends w
 traceback: only precede's own errors count as answers.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import hashlib
 import inspect

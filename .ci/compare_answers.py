@@ -12,8 +12,6 @@ Besides precede's own commands there are `formulas MODEL`, `symmetry MODEL` and 
 analyse a model, and so are quick. answers.py computes all answers. Those of a commit are cached.
 """
 
-from __future__ import annotations
-
 import argparse
 import ast
 import difflib

@@ -7,8 +7,6 @@ therefore lower bounds. The exit code is that of the last run of pytest.
 This file is also the pytest plugin of the first run.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -10,8 +10,6 @@ Code that runs on import, and commands that a test starts, do not see the mutant
 So the score is a lower bound. Exit code: 0 if at least 90 % are caught, else 1.
 """
 
-from __future__ import annotations
-
 import argparse
 import ast
 import builtins

@@ -9,8 +9,6 @@ allowed reason, 1 if one failed, 3 if some were not run, and 2 for a wrong argum
 commits, seeds or efforts.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

@@ -7,8 +7,6 @@ The pages link to other files of the repository, so that they read well as plain
 such file under repository/, and shows source code as a page.
 """
 
-from __future__ import annotations
-
 import argparse
 import html
 import json

@@ -8,8 +8,6 @@ Each worker imports this module before it starts to record. So it runs as a scri
 inside functions.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

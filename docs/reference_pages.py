@@ -1,9 +1,8 @@
 """Generates the references of all commands and all functions from the code, for the build of the site."""
 
-from __future__ import annotations
-
 import inspect
 import re
+from annotationlib import Format, get_annotations
 from collections.abc import Callable, Iterator
 from enum import Enum
 from functools import cached_property
@@ -63,8 +62,8 @@ def _describe_members(cls: type) -> Iterator[str]:
     """Yield a list item for each public field, property, method or enum member that precede defines in a class."""
     members: dict[str, str] = {}
     for base in reversed([base for base in cls.__mro__ if base.__module__.startswith("precede")]):
-        for name, annotation in inspect.get_annotations(base).items():
-            members[name] = f"`{name}: {getattr(annotation, '__forward_arg__', annotation)}`"
+        for name, annotation in get_annotations(base, format=Format.STRING).items():
+            members[name] = f"`{name}: {annotation}`"
         for name, member in vars(base).items():
             if isinstance(member, Enum):
                 members[name] = f"`{name}`: {member.value}"
@@ -77,7 +76,7 @@ def _describe_members(cls: type) -> Iterator[str]:
 
 def _format_signature(function: Callable[..., Any], one_line: bool) -> str:
     """Return the parameters and the return type, without quotes around the annotations."""
-    signature, parts = inspect.signature(function), []
+    signature, parts = inspect.signature(function, annotation_format=Format.STRING), []
     for each in signature.parameters.values():
         if each.kind is each.KEYWORD_ONLY and not any(part.startswith("*") for part in parts):
             parts.append("*")

@@ -5,8 +5,6 @@ Singhal). Each module of `MODULES` lists its own in `THEOREMS`. They are ordered
 justify the histories engine, one of precede's model checkers.
 """
 
-from __future__ import annotations
-
 from .framework.theorem import Theorem
 from .papers.baselines import bss, bss_groups, kimkim, prs, psync, rst, ses
 from .papers.gk import gk_definitions, gk_ks, gk_liveness, gk_theorems, semantic_waits

@@ -6,8 +6,6 @@ duration is long gets `slow` by itself (`tests.common.support.tiers`). `@pytest.
 -m sweep`, and whenever they are named: `pytest PATH::TEST`. Shared code is in the package `tests.common`.
 """
 
-from __future__ import annotations
-
 import atexit
 import compileall
 import gc

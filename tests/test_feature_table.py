@@ -3,8 +3,6 @@
 A cell that begins with "no" must be refused. Every other cell must give a result, for the example of its row.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -3,8 +3,6 @@
 Commands marked as long run with `pytest -m sweep`. A page's commands share a folder.
 """
 
-from __future__ import annotations
-
 import re
 import runpy
 import sys

@@ -1,7 +1,5 @@
 """Tests of the tutorial: write the files that it shows, run its commands, and compare output and exit codes."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -8,8 +8,6 @@ search of the model with all its steps is the *baseline search*. A property is `
         print(result.step.label, result.needed_for)
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, fields, replace

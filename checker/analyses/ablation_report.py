@@ -3,8 +3,6 @@
 `ablation` does the searches, and defines the baseline search and a step's purpose.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace

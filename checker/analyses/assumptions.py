@@ -4,8 +4,6 @@ A *switch* changes one assumption: the channel order, self-addressed messages, o
 on CausalOrder, Delivery, Integrity and SendProgress for one model under one switch: rst is "stuck" under "loss".
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace

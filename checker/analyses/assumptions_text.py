@@ -1,7 +1,5 @@
 """The text of `precede assumptions`: a line for each model, and a column for each switch, a changed assumption."""
 
-from __future__ import annotations
-
 from rich.text import Text
 
 from precede.checker.render.report import STYLES, format_table

@@ -8,8 +8,6 @@ The comparison is an ordinary model check of that model. `Recorder` states each 
 as "no more bytes in a", so that a counterexample is a shortest run in which side a has the larger packet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from functools import partial

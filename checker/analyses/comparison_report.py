@@ -4,8 +4,6 @@ The table has a row for the deliveries and for each measure, such as the bytes o
 which each side has more, and a shortest run to each kind of difference follows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial

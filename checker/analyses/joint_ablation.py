@@ -4,8 +4,6 @@ Say that steps A and B both discard delivered entries. Without either, nothing b
 all harmless steps are removed together. If that breaks something, and putting A back repairs it, A is needed for it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Carries the values that the caller has set in a model's module over to a variant of that module."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from enum import Enum

@@ -5,8 +5,6 @@ the process takes a last step into a `Diverged` state, which records which one. 
 process then stops, so no other process is affected by it. All other states, and all packets, occur in joint schedules.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, ClassVar, NamedTuple
 

@@ -5,8 +5,6 @@ from the contents. A first search collects all packets and signals; equal ones c
 differ. A second search finds a shortest run to a largest packet.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 Sizes are given in bytes and in the units of the algorithm's paper, for packets and for signals (control messages).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from typing import Any

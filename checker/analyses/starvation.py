@@ -11,8 +11,6 @@ rounds until no state is left is the longest silence. If the set of start states
 of them, the silence is endless.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace

@@ -3,8 +3,6 @@
 `starvation` defines the silence of a process, and measures it in asynchronous rounds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from math import inf

@@ -10,8 +10,6 @@ A *labelled step* is all statements that have one label. To remove it means:
 - A variable's first assignment, a function's result and a `while` cannot be removed.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Sequence
 from copy import deepcopy

@@ -7,8 +7,6 @@ small tuple of indices, so that a search can hash it:
     successors = [move.after for move in system.iter_transitions(system.initial_state(), senders=[1])]
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import cache
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """`precede ablate` and `precede.ablate`: what each labelled step of an algorithm is for, by checking it without."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path

@@ -4,8 +4,6 @@ A row is a model, a column is one assumption about the network, and a cell is th
 the built-in models take minutes, so they ship in a file, the *stored table*, and are computed only on request.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass, replace

@@ -12,8 +12,6 @@ The options select a mode, so None stands for most defaults. The first row that 
 `plan_benchmark` checks that the mode can run on this machine, and returns a report, which then measures itself.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """Lets the samples of `search.beyond` decide a check that has found no violation within its bound."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext

@@ -3,8 +3,6 @@
 Each imports its engine only when it runs, so that no mode waits for the others to load.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any

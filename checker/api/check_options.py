@@ -4,8 +4,6 @@ Each `option(...)` of `CheckOptions` is both a flag of the command and a keyword
 check is a model, a program or a replica. The code for the last two is imported only if the options name one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import Enum

@@ -1,7 +1,5 @@
 """The options of `precede claims` and `precede.claims`. The job itself is in `papers.claim_check`, a higher layer."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`precede prove CLAIM...` and `precede.prove_claims`: Z3 checks the written proofs of the papers' theorems."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path

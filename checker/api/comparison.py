@@ -4,8 +4,6 @@ The result says where one delivers a message that the other holds back, where on
 get message m") that the other lacks, and whose packets are larger.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path

@@ -4,8 +4,6 @@ Each model is simulated with the same random sends and delays, for every combina
 delay and a seed. This module only checks the options; `LoadComparison` simulates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path

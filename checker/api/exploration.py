@@ -4,8 +4,6 @@ It is the breadth-first search of `precede check`, but the states at each depth 
 files, and large levels are computed on Spark. So the search can be resumed, and `precede query` can run SQL on it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import MISSING, dataclass, replace
 from functools import partial

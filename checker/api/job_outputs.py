@@ -1,7 +1,5 @@
 """Finds the output files and the inputs among the arguments of a job, for its command and its Python function alike."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping

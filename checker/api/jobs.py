@@ -1,7 +1,5 @@
 """What all jobs share: options for limits and Spark, behaviour in Python, names of models, and checks of outputs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, is_dataclass

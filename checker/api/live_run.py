@@ -4,8 +4,6 @@ They talk over TCP on this machine, with random delays. They ask each other ques
 could overtake its question. Their logs are then audited for causal order.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress

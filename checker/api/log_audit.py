@@ -4,8 +4,6 @@
 `follow`. Each `option(...)` of `AuditOptions` is both a flag of the command and a keyword of the function.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections import deque

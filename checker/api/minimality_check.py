@@ -5,8 +5,6 @@ may also declare its facts, of the form "process d must still get message m". Th
 those of each state and packet with the facts that Z3 finds necessary.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

@@ -4,8 +4,6 @@ A plain check goes from `run_check` through `_explore` and `_search_within_bound
 line imports this module at start-up, so the engines are imported only when they run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The notes on a check of a paper's algorithm: which statements it breaks, and how to reach SA's extra messages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path

@@ -5,8 +5,6 @@ in the folder `out`, so an interrupted study can be resumed. The report then com
 claims. The *variations* of jang are further workloads that the paper does not have.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import MISSING, dataclass
 from pathlib import Path

@@ -3,8 +3,6 @@
 This module has only the options and the result; the work is in `prover/`.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ That search has the bound, the engine and the limits of the check, and its sampl
 check of the properties, since an example is usually found long before all runs are explored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial

@@ -4,8 +4,6 @@ Internally every job gives a `JobResult`. For these two functions it is wrapped 
 `assert` prints the whole report.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from pathlib import Path

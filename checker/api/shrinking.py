@@ -4,8 +4,6 @@ Processes, sends and steps are removed from a trace as long as the violation rem
 runs are then explored, to see whether the result is the smallest.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`precede study simulate` and `precede.simulate`: one long run under random traffic, to measure sizes and waits."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass, fields

@@ -4,8 +4,6 @@ A query is written in Spark's SQL. Since Spark takes seconds to start, DuckDB an
 the query can be translated.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ For large simulations, some algorithms have a second implementation that is comp
 those, in simulated deliveries per second of processor time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

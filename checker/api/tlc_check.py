@@ -9,8 +9,6 @@
 TLC's own output and exit code.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections import deque

@@ -1,7 +1,5 @@
 """Installs a current TLC: for `precede tlc --install`, for `precede demo --install-tlc`, and after an offer."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial
 

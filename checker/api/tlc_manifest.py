@@ -4,8 +4,6 @@ The *manifest*, tla/manifest.toml, lists runs of the TLA+ model checker TLC on t
 verdict and the counts to expect. This job does each run with TLC and with precede, and compares all three.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any

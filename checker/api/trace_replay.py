@@ -4,8 +4,6 @@ A replay executes the steps again, and says whether the model or program (`subje
 validation asks TLC whether the algorithm's TLA+ specification allows each step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path

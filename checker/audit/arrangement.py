@@ -8,8 +8,6 @@
   rotation or the user order files, and nothing orders those of topics.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property, partial

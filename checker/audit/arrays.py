@@ -1,7 +1,5 @@
 """Named idioms for the arrays of an audit, in NumPy and Arrow. A *run* is a stretch of equal neighbours."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import Any

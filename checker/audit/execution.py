@@ -4,8 +4,6 @@ Processes and messages are numbers from 0, and each column is a NumPy array. So 
 kernels can read the arrays.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -4,8 +4,6 @@
 runs in this process and in a Spark worker.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Mapping, Sequence

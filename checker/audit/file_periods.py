@@ -1,7 +1,5 @@
 """Tell from their times and topics whether files follow each other, or were written side by side."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import pairwise
 from typing import Any

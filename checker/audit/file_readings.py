@@ -5,8 +5,6 @@ A reading says which files are one process (`guessed_processes`), and then which
 settles all three questions. If they all hold, `process_readings` tries what no name suggests.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import replace

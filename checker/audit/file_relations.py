@@ -5,8 +5,6 @@ Spark. Names are replaced by hashes. The `run` is the number of an execution tha
 others. It is -1 where the rows name their execution.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 

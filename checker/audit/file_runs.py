@@ -1,7 +1,5 @@
 """Find the files that may be one run: they repeat no send's id, and share a process or exchange messages."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace

@@ -8,8 +8,6 @@
 - Files whose names begin with the same word, as `mail-1.log` and `mail-2.log`, may be one process.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence

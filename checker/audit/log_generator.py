@@ -9,8 +9,6 @@ FILE.planted lists them as JSON lines: early, late, process, fifo, line (of the 
 message ids have the form "sender.number", and each execution has its own processes.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 from pathlib import Path

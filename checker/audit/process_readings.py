@@ -10,8 +10,6 @@ Two processes that exchange no messages, and do not get the same ones, may be on
 `file_readings` has the readings that the names of files suggest.
 """
 
-from __future__ import annotations
-
 import glob
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence

@@ -6,8 +6,6 @@ Otherwise the audit is incomplete, and the user gets a `Choice`. Which readings 
 are tried for each pair of events, at both ends of the skew.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
 

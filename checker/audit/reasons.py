@@ -4,8 +4,6 @@ One defect of a log causes others: without the senders' log, no message has a se
 likeliest root cause is named.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from precede.checker.support.verdicts import Verdict

@@ -4,8 +4,6 @@ Either engine yields one row of `tables.PARTS` for each execution. With --out, t
 that an interrupted audit can resume.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -5,8 +5,6 @@ has, and passes the result through `Scope.any`. In one process these are all eve
 Spark, `distributed.consensus` combines the arguments of all partitions. A `question` is a name under which it does so.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -13,8 +13,6 @@ from `sequence` to `is_presumed` are for spans:
 those rows. These four are Parquet files. With --sequence, it stores only `SEQUENCE_VIOLATIONS`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pyarrow as pa

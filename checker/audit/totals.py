@@ -4,8 +4,6 @@ The order in which they arrive depends on the engine, so it must not matter. A r
 that of the first execution by name, and the documents and traces that are kept are those of the worst executions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

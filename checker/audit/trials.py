@@ -1,7 +1,5 @@
 """Change parsed events as another reading of their files would, so that it can be tried without parsing them again."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial

@@ -8,8 +8,6 @@ caused it, which violates causal order. `write_clocks` has the same steps as NDJ
 not rise. `write_event_lines` and `write_offset_lines` write NDJSON.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator

@@ -3,8 +3,6 @@
 Its calls take a constant time for each message, so any further growth of the cost is the runtime's.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Any
 

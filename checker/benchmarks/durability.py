@@ -5,8 +5,6 @@ member awaits its sends one by one, and confirms each delivery before it reads t
 folder, so `TMPDIR` chooses the disk.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import time

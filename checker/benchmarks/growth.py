@@ -3,8 +3,6 @@
 Each engine checks the same model with more and more sends, in a process of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from statistics import median

@@ -9,8 +9,6 @@ An old release has several bugs. A failure counts only if it has the bug's sympt
 that fixed the bug. Neither tool is charged for that test.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 import time

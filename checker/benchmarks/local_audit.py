@@ -9,8 +9,6 @@ violations, which both must find. There are three cases:
 - "local-sequence": a consumer's log, audited with --sequence. The query compares each offset with the one before.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

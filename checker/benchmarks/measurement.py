@@ -6,8 +6,6 @@ run with `--engine states` for that. A `Timing` only says how long an answer too
 needs far fewer states. The compilation of kernels is left out.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import platform

@@ -10,8 +10,6 @@ one packet to each destination of a send, and nothing else. There is no countere
 A copy, a message to one destination, is one bit of an integer, so a set of copies is a mask.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import pickle

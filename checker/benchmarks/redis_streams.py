@@ -4,8 +4,6 @@ Each member has a stream with a consumer group. A multicast adds to the streams 
 A member reads many entries at a time, but acknowledges each before it goes on to the next, as `async for` does.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import socket

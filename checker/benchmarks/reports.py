@@ -4,8 +4,6 @@
 a failure the object still has what was measured until then, and the command prints that.
 """
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict, dataclass, field

@@ -7,8 +7,6 @@ shows whether that time is linear. It needs no network: `Core` is a node without
 bytes are passed on by hand. `measure_buffers` does the same for a model that keeps those messages in its own state.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import socket

@@ -11,8 +11,6 @@ those. The audit is compared with a plain Spark job that parses the same files a
 One Spark session serves all sizes, after a small run that warms it up.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -6,8 +6,6 @@ and parses its output. The time counts only if SPIN has found exactly as many st
 if precede has just counted them.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from dataclasses import replace

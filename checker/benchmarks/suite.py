@@ -6,8 +6,6 @@ precede's engine "states", or the model checkers SPIN and TLC. One more peer is 
 and the like are built-in algorithms, and the files are those of `USER_FILES`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

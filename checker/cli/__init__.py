@@ -5,8 +5,6 @@ standard error and an exit code, never as a traceback. The subcommands are in `c
 and leave the work to `api`.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import re

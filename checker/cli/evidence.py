@@ -4,8 +4,6 @@ Evidence is a command line of precede, such as `check rst --reading RST-1b`, wit
 the real command reads it, which is why this module is part of the command line.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import fields, replace
 from pathlib import Path

@@ -5,8 +5,6 @@ reached by the tiny commands in `COMMANDS`. The functions `exercise_...` reach t
 calling the internals of an engine. No result is used, so only the types of the inputs matter.
 """
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Callable, Iterator

@@ -9,8 +9,6 @@ stuck in native code, such as `max(itertools.repeat(0))`. A *ping* is the signal
 writes to the pipe. The parent is the last resort when `support/signals.py` fails, so it handles its own signals.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -4,8 +4,6 @@ A question of `--possible` asks whether a function or a formula is true in some 
 negation answers it, and the counterexample of that search is an *example run*.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Literal

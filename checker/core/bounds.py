@@ -4,8 +4,6 @@ A check explores all runs within its `Bounds`, so "holds" is a statement about t
 therefore stores them.
 """
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass, fields, replace
 from itertools import combinations
 from typing import Any, ClassVar, Literal, get_args

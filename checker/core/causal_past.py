@@ -8,8 +8,6 @@ A delivery violates causal order if the past of the message's send has another m
 delivered there yet.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from precede.models import Message

@@ -7,8 +7,6 @@ The classes keep their own defaults, on which programs, stored traces and the ru
 records these options as if the user had given them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 

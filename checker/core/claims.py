@@ -3,8 +3,6 @@
 The claims are defined in a higher layer; this module has only their type, and the lookup by id.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from importlib import import_module

@@ -4,8 +4,6 @@ Most defaults only choose among interpretations that the text allows. Those list
 verdict on them is no verdict on the printed text. Results and traces therefore carry a notice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

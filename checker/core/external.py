@@ -5,8 +5,6 @@ implements `ExternalProgram` and `ProgramState`, and nothing in `core`, `search`
 it than this module says. The other classes are the data that a trace stores of it.
 """
 
-from __future__ import annotations
-
 import json
 from abc import abstractmethod
 from collections.abc import Callable, Iterable, Sequence

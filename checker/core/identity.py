@@ -17,8 +17,6 @@ object identity, and are valid in one process only.
 A mutable object that occurs twice in a value is written out once, and is an *alias* of that occurrence afterwards.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from gc import get_referents

@@ -8,8 +8,6 @@ An *incarnation* is the life of a process between two restarts, identified by th
 message is *tagged* with it by a subclass of `Message`: a model's `==` ignores the class, and state identity does not.
 """
 
-from __future__ import annotations
-
 from dataclasses import fields, is_dataclass
 from functools import cache
 from typing import Any, ClassVar

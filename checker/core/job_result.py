@@ -3,8 +3,6 @@
 A subclass supplies the text and the JSON, so that the command line and the Python functions treat all results alike.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Keeps the jobs of one process apart, although they share the caller's modules."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

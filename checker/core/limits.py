@@ -9,8 +9,6 @@ Other jobs, such as the prover, check limits of their own between calls of the m
 inspects the stack by a timer: a call of user code that it finds twice in a row is stuck, and their `poll` may raise.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager

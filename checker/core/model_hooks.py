@@ -4,8 +4,6 @@ A model may also have a *helper* of its own that happens to be called `recover`.
 the model's bytecode for a use of the name.
 """
 
-from __future__ import annotations
-
 import inspect
 
 from precede.checker.support.errors import SpecificationError, UsageError

@@ -1,7 +1,5 @@
 """Measures the headers of packets for all commands: as the model declares them, or else by an estimate."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import NamedTuple
 

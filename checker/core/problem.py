@@ -4,8 +4,6 @@
 options are here too, in a module that loads quickly, since the command line shows them in its help.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal
 

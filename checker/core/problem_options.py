@@ -5,8 +5,6 @@ command line and the keyword of the Python function; `keyword` is their name if 
 the user leaves open are filled in from what the model declares.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, fields, replace
 from functools import partial

@@ -4,8 +4,6 @@ A `spec` is the text by which the user names a property: "CausalOrder", "C-KS-L1
 the name of a built-in property, or else a `UserProperty`. `property_functions` inspects and wraps the function of one.
 """
 
-from __future__ import annotations
-
 import inspect
 import json
 from collections.abc import Callable, Mapping, Sequence

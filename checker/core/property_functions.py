@@ -5,8 +5,6 @@ Its parameter names determine its *property kind*: `def small(packet): ...` is c
 test it for a dependence on the order of sets. `spec` is the property's name, for error messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from itertools import count

@@ -4,8 +4,6 @@ These are atomic deliveries, optional steps, the failure detector's notices, and
 inside their control information.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 

@@ -5,8 +5,6 @@ That happens after the search, whose `LimitMonitor` has ended. The verdict and i
 each is broken off `REPORT_SECONDS` after the time limit, and the report says so.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

@@ -1,7 +1,5 @@
 """Events, counterexamples and the result of a model-checking run, shared by all engines and output formats."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto

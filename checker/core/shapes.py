@@ -6,8 +6,6 @@ of an extension type is split as `copy` does it, by `__reduce_ex__`. So is a lib
 `SortedDict`; building that again may run the user's code for the order of its items.
 """
 
-from __future__ import annotations
-
 import struct
 import sys
 from collections import OrderedDict, defaultdict, deque

@@ -5,8 +5,6 @@ TLC silently ignores a constant that no module declares, and would then check a 
 same name. A reading, one interpretation of an ambiguous step, is a constant too: KS-2b is `KS_2 = "b"`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from functools import cache

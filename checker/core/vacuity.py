@@ -5,8 +5,6 @@ instance, "holds" becomes "incomplete", with a note that says why and what to do
 that no algorithm could violate the order. Every engine passes its verdicts through here, so that this is decided once.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Iterable, Mapping

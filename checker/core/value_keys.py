@@ -16,8 +16,6 @@ leaf: its place has the bytes of its own key, by which it is looked up instead o
 of a list with the tree as its only item.
 """
 
-from __future__ import annotations
-
 import marshal
 import sys
 from collections.abc import Callable, Hashable, Iterable, Sequence

@@ -3,8 +3,6 @@
 Only contents count, as in the papers' own figures: no lengths of lists, names of fields, or overhead of Python objects.
 """
 
-from __future__ import annotations
-
 import pickle
 from array import array
 from collections import UserString

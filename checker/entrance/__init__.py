@@ -10,8 +10,6 @@ Each result has `verdict`, `exit_code` and `json`, and each error is a `PrecedeE
 of your own is made of.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from importlib import import_module
 from typing import TYPE_CHECKING, Any

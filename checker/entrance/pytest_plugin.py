@@ -4,8 +4,6 @@ pytest itself would cut the result down to one line. Likewise, a model's excepti
 and precede's own frames only with `--full-trace`. Switch the plugin off with `-p no:precede`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

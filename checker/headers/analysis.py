@@ -10,8 +10,6 @@ The set is maximal in that no further candidate could be added. Another set may 
 and a column of a matrix do, so they are compared as sets of header cells, such as `control[receiver][sender]`.
 """
 
-from __future__ import annotations
-
 import time
 from bisect import bisect_left
 from collections.abc import Callable, Collection, Iterator

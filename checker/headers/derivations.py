@@ -3,8 +3,6 @@
 It tries a table of common expressions on all samples. A match is only a remark in the report, and removes nothing.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -6,8 +6,6 @@ is measured in *header entries* (`Shape.count_entries`), since a non-zero counte
 fact.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from statistics import fmean

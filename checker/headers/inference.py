@@ -7,8 +7,6 @@ Each shape gets a path such as `control.clock[<0>]` or `control{(<0>, *, <1>)}`.
 on the way to the value (its index), `*` for any other data, and braces for a member of a collection.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict, deque
 from collections.abc import Hashable, Iterable, Sequence

@@ -1,7 +1,5 @@
 """The property Minimality for a model that declares no facts: it is correct, and no part of its header can go."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

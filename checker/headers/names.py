@@ -1,7 +1,5 @@
 """Finds what a model's code calls the items of a header that is a plain tuple, as in `sent, hops = packet.control`."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ A role relates a process to the packet (`shapes`), so a part means the same for 
 *header cells*, such as `control[receiver][receiver]`, which belongs to both.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

@@ -9,8 +9,6 @@ After each step, every packet that is too early is offered to its receiver in a 
 would have tried it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace

@@ -8,8 +8,6 @@ A `Part` is a shape (a position in the header) with a *pattern*, which has a con
 in `control[receiver][*]`, a row of a matrix, the first must be the packet's receiver, and the second may be any.
 """
 
-from __future__ import annotations
-
 import copy
 import dataclasses
 import inspect

@@ -4,8 +4,6 @@ Each test is a method of `Tester` that takes a model, and returns a `Failure` or
 `screen`, `run_randomly`, `explore`, `check_default_bound` and `run_long`.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, suppress

@@ -1,7 +1,5 @@
 """Asks the prover whether a model without some parts of its header is correct for any number of processes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The result of `precede minimal` for the parts of a header, as text and as JSON."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Iterator, Sequence

@@ -7,8 +7,6 @@ of a set. Its *index role* is its relation to the packet: the sender, the receiv
 relays messages, two roles take the place of the sender: the *author* of the message, and the *relay* that passes it on.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Container, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field

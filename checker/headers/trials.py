@@ -1,7 +1,5 @@
 """Applies the tests of `refutation` to the model without a given set of parts, and caches models and outcomes."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress

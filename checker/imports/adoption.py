@@ -1,7 +1,5 @@
 """Gives a scope the caller's modules that its files import, and hides those whose names mean other files there."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable
 from importlib.machinery import PathFinder

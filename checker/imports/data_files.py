@@ -1,7 +1,5 @@
 """Guesses which data files a statement has read, from its strings and paths. None of the files is opened."""
 
-from __future__ import annotations
-
 import ast
 import glob
 import os

@@ -1,7 +1,5 @@
 """Follows the imports of the user's modules, so that a job looks at no other module of the caller."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Mapping
 from pathlib import Path

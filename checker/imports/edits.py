@@ -3,8 +3,6 @@
 The evidence is the times of the file, the bytecode that Python has cached, and the module's functions and constants.
 """
 
-from __future__ import annotations
-
 import marshal
 import os
 import sys

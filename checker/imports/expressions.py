@@ -4,8 +4,6 @@ That shows whether the module still has the value that an import would give it t
 nothing is read or changed. No function of the user is called: one that only returns a simple expression is evaluated.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import copy

@@ -1,7 +1,5 @@
 """Imports a file that the user has named: finds its package, and decides which modules it can take as they are."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator

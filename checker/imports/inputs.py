@@ -4,8 +4,6 @@ Once a job has taken an import as current, any later change of an input counts. 
 not known, and a change since the start of Python counts unless something shows that the import came after it.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator

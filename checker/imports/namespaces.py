@@ -1,7 +1,5 @@
 """Reads the attributes of the user's objects without running a property, a proxy or a `__getattr__`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 from types import FunctionType, GetSetDescriptorType, MemberDescriptorType, ModuleType, SimpleNamespace

@@ -1,7 +1,5 @@
 """Refuses a job if a module of the caller is outdated, and says which modules to reload."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Mapping
 from types import FunctionType, ModuleType

@@ -1,7 +1,5 @@
 """Tells the user's modules from those of Python, of libraries and of precede, by where their files lie."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

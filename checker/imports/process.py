@@ -1,7 +1,5 @@
 """What the operating system knows of this process and of files. It stands in for a record of the caller's past."""
 
-from __future__ import annotations
-
 import os
 import struct
 import sys

@@ -1,7 +1,5 @@
 """Finds what a statement of a module may have used, by the names in it and in the user's functions that it calls."""
 
-from __future__ import annotations
-
 import ast
 import dis
 import os

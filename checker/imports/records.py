@@ -1,7 +1,5 @@
 """Remembers what is known of each module that a job has used: its source, and how old its import is at most."""
 
-from __future__ import annotations
-
 import os
 import sys
 import traceback

@@ -4,8 +4,6 @@ Each job runs the modules that the caller has not imported, so that they read to
 it take the module from an earlier job, and only if no change of its file or its inputs is known.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterable, Mapping

@@ -6,8 +6,6 @@ own modules back after a job, and two models can each have a `config.py`. Only w
 have a finder in `sys.meta_path`.
 """
 
-from __future__ import annotations
-
 import linecache
 import os
 import sys

@@ -1,7 +1,5 @@
 """Compares the variables of a module with what its source would assign today, and so finds the caller's settings."""
 
-from __future__ import annotations
-
 import ast
 import os
 import sys

@@ -1,7 +1,5 @@
 """Confines the side effects of an import to its scope, so that one model does not change the next."""
 
-from __future__ import annotations
-
 import builtins
 import os
 import sys

@@ -1,7 +1,5 @@
 """Reads from a module's source what it imports, and which statements run when it is imported."""
 
-from __future__ import annotations
-
 import ast
 import re
 import warnings

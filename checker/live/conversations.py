@@ -6,8 +6,6 @@ The answer causally follows the question, so a listener that hears the answer fi
 order. A model's `load` says whether it can send to one process, to all, or to any set; some also have fixed `groups`.
 """
 
-from __future__ import annotations
-
 import random
 import struct
 from typing import NamedTuple

@@ -4,8 +4,6 @@
 message back.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import socket

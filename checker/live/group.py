@@ -9,8 +9,6 @@ module talks to the members in lines of JSON on their standard input and output:
 - It says "stop"; each reports its "latencies" and other totals, and ends.
 """
 
-from __future__ import annotations
-
 import json
 import pickle
 import sys

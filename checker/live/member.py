@@ -4,8 +4,6 @@ It does its part of the `conversations`, and records how long messages took. Its
 JSON that `group` describes. A failure is the line {"error": text}.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import logging

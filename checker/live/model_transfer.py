@@ -6,8 +6,6 @@ only in the caller's script or notebook, so it is pickled with its code.
 The checker's own loader is imported late, so that a process with a named model starts quickly.
 """
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from typing import Any, NamedTuple
 

@@ -4,8 +4,6 @@ It checks three published algorithms; it draws the shortest run in which one of 
 and it lets TLC confirm a result. The module is here, and not in `api`, because it renders a page.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What Jupyter and pytest show of an error in place of its traceback, most of whose frames are precede's own."""
 
-from __future__ import annotations
-
 import linecache
 import traceback
 from contextlib import suppress

@@ -3,8 +3,6 @@
 `run_claims` selects rows of the registry, a `Session` runs their evidence, and a `ClaimsReport` has the verdicts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path

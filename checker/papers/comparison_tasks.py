@@ -4,8 +4,6 @@
 `BehaviourTask` explores each by itself, and compares the causal pasts that they can reach.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

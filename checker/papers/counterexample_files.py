@@ -3,8 +3,6 @@
 `precede claims --witnesses FOLDER` writes them, and the reports link to those that ship with precede.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from precede.checker.core.trace import Trace

@@ -5,8 +5,6 @@ it can affect. Whole files are hashed; `collect_files` follows their imports, by
 test traces tasks of each kind, and fails if one runs a file that is not listed here.
 """
 
-from __future__ import annotations
-
 import ast
 import hashlib
 import platform

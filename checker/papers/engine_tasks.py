@@ -3,8 +3,6 @@
 Engines are imported when they are first needed. The other tasks are in the other modules `*_tasks`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import partial

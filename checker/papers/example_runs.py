@@ -3,8 +3,6 @@
 `precede trace examples` replays each one under its algorithm, to show it next to what the paper says about it.
 """
 
-from __future__ import annotations
-
 import tomllib
 from dataclasses import dataclass, field, replace
 from pathlib import Path

@@ -4,8 +4,6 @@ The page shows the verdicts of the *registry* (registry/*.toml) without recomput
 that. findings.toml lists the main findings, and refers to registry rows by their ids.
 """
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass

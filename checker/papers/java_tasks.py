@@ -1,7 +1,5 @@
 """The tasks of `precede claims` that need Java: TLC, and a simulation on Spark."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The text of `precede claims --list`: the registered verdicts by paper, with totals."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 

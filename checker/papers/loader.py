@@ -15,8 +15,6 @@ In outline:
 The other keys are optional, and become the fields of the same name in `RegistryRow` and `Evidence`.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Iterable, Mapping, Sequence

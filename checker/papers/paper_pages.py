@@ -9,8 +9,6 @@ such as [-KS-2a] becomes a link to that row; its sign says that the text relies 
 or open (?). A link that starts with TOP/ leads into the repository.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections import Counter

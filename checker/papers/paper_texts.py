@@ -8,8 +8,6 @@ readings have different verdicts. If a verdict changes, the pages cannot be writ
 link that starts with `TOP/` leads into the repository.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Sequence

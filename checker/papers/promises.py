@@ -1,7 +1,5 @@
 """What `--property paper` checks: the properties that the registry records as true of a paper's algorithm."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from precede.checker.core.bounds import Bounds

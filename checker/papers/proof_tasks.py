@@ -3,8 +3,6 @@
 Z3 is slow to load, so each task imports its prover only when it runs.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A `DecidedRow` is a claim or a reading with the evidence that was run for it (`c
 out what only shows a repair or another reading, and it is `whole` if none of that was skipped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

@@ -7,8 +7,6 @@ from elsewhere cannot supply a verdict. All other entries are ignored.
 The file has a header line, and then one line of JSON per entry: [the entry as JSON text, its signature].
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import json

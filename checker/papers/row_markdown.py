@@ -4,8 +4,6 @@ Nothing is run here: `parse_task` turns a command into a task only to learn its 
 into the repository; `paper_pages` resolves them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby

@@ -1,7 +1,5 @@
 """The data classes of the registry of verdicts on the papers: rows, their evidence, and the expected outcomes."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from dataclasses import dataclass, field

@@ -16,8 +16,6 @@ A random search (`seek`, random walks) that finds nothing is ignored. An *aspect
 properties for a verdict of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

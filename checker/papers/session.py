@@ -4,8 +4,6 @@ This is the scheduler of `precede claims`. Many rows ask about different propert
 runs once, for all their properties.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ A claim is never called refuted if we did not read its paper or had to reconstru
 identifies such rows of the registry for the module `rules`.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from .rows import RegistryRow, find_model

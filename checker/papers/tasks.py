@@ -4,8 +4,6 @@ A task takes the names of properties, and gives an `Outcome` for each. The modul
 command, and `session` runs them for `precede claims`. Results are serialised for worker processes and for the cache.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from abc import ABC, abstractmethod

@@ -4,8 +4,6 @@ The workers are forked after all jobs exist, so a request is only the job's numb
 A trace is not sent back; it is recomputed if it is needed.
 """
 
-from __future__ import annotations
-
 import gc
 import time
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Runs one program instance as a subprocess, with non-blocking pipes and a timeout for replies."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -9,8 +9,6 @@ from `init` on. That tests its prefixes too: for the paths a, ab and ac, the pro
 sequences are streamed in chunks to one program instance for each worker, and nothing is kept of them.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence

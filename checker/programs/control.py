@@ -5,8 +5,6 @@ standard input and output are precede's own pipes, and reports what it sees in *
 `REMARK_PREFIX`, and precede an answer. `python -m` of this module runs a command in that environment.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

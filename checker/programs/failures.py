@@ -4,8 +4,6 @@ One program instance serves many requests, so a failure may also be due to an ea
 out.
 """
 
-from __future__ import annotations
-
 import tempfile
 import time
 from collections.abc import Callable, Iterable, Sequence

@@ -5,8 +5,6 @@ into *classes*, for example by the set of their inputs, and `GuessedProgram` rep
 class. That is only a hypothesis, which `conformance` then tests.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field

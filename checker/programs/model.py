@@ -4,8 +4,6 @@ Each method of the model gives the program one input, and turns the reply into a
 between inputs, so a step that reads it gets alternatives in which it first jumps, by a year or less (`Program._take`).
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import shlex

@@ -1,7 +1,5 @@
 """The tree of a program's states. A `Node` is one input with its reply, and its parent has the inputs before it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from itertools import takewhile

@@ -4,8 +4,6 @@ A program cannot be reset to an earlier state. So each request is sent with all 
 the replies to those are compared with the original ones. Requests are pipelined, without waiting for replies.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable, Sequence

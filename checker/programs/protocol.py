@@ -4,8 +4,6 @@
 {"packets":[{"to":2,"body":"anything"}],"delivered":["1.1"]}
 """
 
-from __future__ import annotations
-
 import json
 import re
 from difflib import get_close_matches

@@ -3,8 +3,6 @@
 Stamps are ignored when inputs are matched, unless they make the clock jump.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import cached_property

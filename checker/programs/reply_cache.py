@@ -4,8 +4,6 @@ The cache is right only if the program is deterministic. Stamps (a seed and a ti
 and `recheck_determinism` tests it at the end. With --merge-states, nodes that report the same "state" count as one.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable, Iterable, Sequence

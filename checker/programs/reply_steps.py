@@ -7,8 +7,6 @@ that was *piggybacked*: carried inside the body of another packet, which precede
 for a broadcast. `batches` is one of `core.external.BATCH_RULES`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import cache

@@ -6,8 +6,6 @@ the packets in transit and marks one process as `Expired`. Then that process giv
 Without the joint steps, each run is a run of the program itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property

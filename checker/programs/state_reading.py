@@ -6,8 +6,6 @@ Billions of sequences then take some thousand requests. Unlike the "state" that 
 digest leaves nothing out; where it would have to, the program is *opaque* and there is none.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator
 from typing import NamedTuple

@@ -8,8 +8,6 @@ violates nothing, raises an error. `BoundedResult` turns the findings into verdi
 A property holds *vacuously* if no run has the events that it speaks of. Its verdict is then "incomplete".
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass

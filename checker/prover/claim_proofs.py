@@ -7,8 +7,6 @@ A claim is proved, refuted or open. A refuted claim may have a *repair*, a corre
 place. An argument *on paper* is a part of a proof that Z3 does not check.
 """
 
-from __future__ import annotations
-
 import inspect
 import math
 import time

@@ -13,8 +13,6 @@ process, or a copy, and its `Cut` is its causal past as a run of its own. A set 
 continuation of that run, by further sends and deliveries, can violate causal order when the holder has only these.
 """
 
-from __future__ import annotations
-
 import random
 import time
 from collections import Counter

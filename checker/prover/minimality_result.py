@@ -9,8 +9,6 @@ extends the holder's causal past by further steps. The *theorem* is that of Kshe
 is unique, and consists of the facts that their rule requires. Z3 *decides* a past if it finds a smallest set.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field

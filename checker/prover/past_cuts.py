@@ -8,8 +8,6 @@ The model checker's `Past` is nested: each of its sends has a `Past` again. A `C
 has the form of a fact, ((k, t), d): message t of process k, and the process d.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace

@@ -6,8 +6,6 @@ Here, functions have the model's names, and short subterms stand in place:
     (let ((s0 (f0 f1))) (let ((s1 (<= s0 3))) s1))      becomes      (<= (state.V me) 3)
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence

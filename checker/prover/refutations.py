@@ -6,8 +6,6 @@ that `precede check` finds with the arguments that the refutation names. Either 
 that the claim is false at its end.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING

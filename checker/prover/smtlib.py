@@ -7,8 +7,6 @@ so `unsat` confirms it. `write_queries` writes one file for each `Query`. Condit
 - The proofs about a Python model use precede's `Term` (trusted/smt/terms.py): readable_script.py renders these.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial

@@ -4,8 +4,6 @@ Neither Z3's global context nor the prover's caches of terms are thread-safe. So
 uses Z3 runs inside `exclusive_solver`, and a program may call them from several threads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from threading import RLock

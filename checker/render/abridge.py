@@ -3,8 +3,6 @@
 Arrows and waits refer to rows and columns by index, so both functions renumber them.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Puts the answers to `--possible` and the report on the properties in order: what fails comes first."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 

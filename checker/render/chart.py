@@ -3,8 +3,6 @@
 Columns and rows are referred to by their index, from 0. All strings may be untrusted, and of any length.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal

@@ -4,8 +4,6 @@ Every count says what it counts. A property is `empty` if no run had a case in w
 `Detail` is a note that only `--verbose` shows. `departures` are the notices about readings that differ from the paper.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from rich.text import Text

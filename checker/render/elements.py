@@ -3,8 +3,6 @@
 These have no coordinates yet; `layout` gives them some. Steps count from 0, and processes from 1.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from precede.checker.core.causal_past import MessageId

@@ -1,7 +1,5 @@
 """Writes the space-time diagram of a trace in each format for figures."""
 
-from __future__ import annotations
-
 from precede.checker.core.trace.data import Trace
 from .renderer import draw_diagram
 from .shapes import read_picture

@@ -3,8 +3,6 @@
 Placement is greedy: each name takes the best of up to four positions around its mark.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import combinations
 from typing import NamedTuple

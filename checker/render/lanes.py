@@ -9,8 +9,6 @@ waiting message has a lane too.
     ┃     ╰►●
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import accumulate, product

@@ -3,8 +3,6 @@
 A packet that never arrives points to a column after the last step.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections import Counter

@@ -1,7 +1,5 @@
 """Draws the legend of a space-time diagram as SVG: a sample of each symbol that the diagram uses, with its meaning."""
 
-from __future__ import annotations
-
 from precede.checker.core.property_records import RECORDS
 from precede.checker.core.trace.data import TLA_SOURCE, Trace
 from precede.checker.core.trace.values import printable

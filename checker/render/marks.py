@@ -4,8 +4,6 @@ The functions for single marks take the centre (x, y) and the message's `Role` i
 They return SVG elements.
 """
 
-from __future__ import annotations
-
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import printable
 from .elements import Bar

@@ -12,8 +12,6 @@ wait in the chart, and `index` that of a row. An arrow's `sent` and `ended` are 
 columns. It is `control` if it is a signal, and `copy_of` another if it is a duplicate.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from itertools import zip_longest

@@ -1,7 +1,5 @@
 """Writes a diagram as PDF or PNG, with Matplotlib."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Iterator
 from typing import Literal

@@ -4,8 +4,6 @@ The result is SVG. `layout` has computed all positions. The `Role` of a message 
 violation) gives the colour and the width of its arrows and step marks. A `halo` is a white outline around a text.
 """
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Iterable
 

@@ -3,8 +3,6 @@
 Every verdict states its bound. A property is `empty` if no run had a case in which it could fail.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

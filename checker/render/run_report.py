@@ -4,8 +4,6 @@ The result is a list of lines for the terminal. `precede check` prints `countere
 `precede trace show` prints `trace_lines`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from contextlib import suppress

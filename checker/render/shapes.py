@@ -4,8 +4,6 @@ So all formats have one layout, and a new mark appears in each. Only the element
 Coordinates are pixels, with y downwards, and colours are "#rrggbb".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 The listing may come from an untrusted file, so all its strings pass through `printable`.
 """
 
-from __future__ import annotations
-
 import tokenize
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The colours and line styles of a diagram. Each colour has its own line style, for colour-blind readers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from precede.checker.core.causal_past import MessageId

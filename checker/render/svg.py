@@ -3,8 +3,6 @@
 All text and attributes are escaped here, and nowhere else. Untrusted input only ever appears as text.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable

@@ -4,8 +4,6 @@ From left to right, a line has the *gutter* with the row's number, the picture, 
 This module shares out the width. `abridge` shortens the chart, `lanes` positions it, and `painter` paints it.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Labels are untrusted. Each character is either known to be harmless or replaced, so that no label is read as TeX.
 """
 
-from __future__ import annotations
-
 import unicodedata
 
 from .shapes import Caption, Outline, Picture, Point

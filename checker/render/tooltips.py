@@ -1,7 +1,5 @@
 """The tooltips of a space-time diagram: what happens to a packet, during a wait, and in a step."""
 
-from __future__ import annotations
-
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.signals import name_packet
 from precede.checker.core.trace.values import format_record

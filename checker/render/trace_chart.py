@@ -4,8 +4,6 @@ Each process becomes a column, each step a row with a short description, and eac
 held back, at its receiver or at its sender, becomes a bar (`Wait`). Processes count from 1, and columns from 0.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from itertools import groupby

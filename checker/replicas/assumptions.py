@@ -4,8 +4,6 @@ The replica is checked once for each cell of a table. The columns are the kinds 
 the faults: none, a duplicated update, or a reload.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any

@@ -4,8 +4,6 @@ A replica is given as a class, or as a program that says at its start that it is
 `precede check` into a `ReplicaProblem`, and chooses one of the `search.strategies`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, fields, replace

@@ -4,8 +4,6 @@ A trace may come from anyone, so the export runs the code that it names only if 
 empty file in the user's cache says so.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import shutil

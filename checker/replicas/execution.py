@@ -4,8 +4,6 @@ A run is a list of `Move`s. In a trace, an update is a message to all other repl
 a signal.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """The tree of a replica's histories. A `History` is one input with its reply; its parent has the inputs before it."""
 
-from __future__ import annotations
-
 import json
 
 from precede.checker.programs.protocol import INPUT_MILLISECONDS, START_TIME, add_stamp, read_time, remove_stamp

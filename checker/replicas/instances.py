@@ -8,8 +8,6 @@ is not yet clear which input was the cause. So the suspects are run again on a n
 failure that recurs becomes the reply of its history; one that does not is *spurious*.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import closing

@@ -4,8 +4,6 @@ A user's invariant is a Python function that returns True or False. Its paramete
 replica, `(views)` all at once, and `(before, after)` the views around one step.
 """
 
-from __future__ import annotations
-
 import inspect
 import json
 from collections.abc import Callable, Iterator, Sequence

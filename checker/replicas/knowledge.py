@@ -7,8 +7,6 @@ precede cannot read a packet, so it knows one only by two sets: the updates that
 may carry or depend on. Sets of updates and of packets are bit masks, with one bit for each operation of the run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A verification problem about replicas: the `Interface` that the program declares, the bounds, and the properties."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

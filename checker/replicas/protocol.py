@@ -6,8 +6,6 @@
 The update means nothing to precede, which passes it to the other replicas in a `receive`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -4,8 +4,6 @@ The script starts one process for each replica, gives them the trace's inputs, a
 views are wrong as in the trace. A class that can be read gets a better test, from `bug_report`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import textwrap

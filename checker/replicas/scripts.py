@@ -1,7 +1,5 @@
 """Joins a wrapper and its runner, from `wrappers/`, into one script that the user can edit and run without precede."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

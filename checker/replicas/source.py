@@ -1,7 +1,5 @@
 """How to start a replica: the user's own command, or a shipped runner with the user's class."""
 
-from __future__ import annotations
-
 import inspect
 import pickle
 import re

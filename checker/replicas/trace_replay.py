@@ -1,7 +1,5 @@
 """`precede trace replay` for replicas: repeats a run, compares the views, and says whether its violation remains."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Literal, NamedTuple

@@ -1,7 +1,5 @@
 """`precede trace shrink` for replicas: the shrinking of the random search, applied to a recorded run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import dataclass, replace

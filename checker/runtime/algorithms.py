@@ -4,8 +4,6 @@ That `Identity` is the algorithm and the group's name. Nodes compare it as a tex
 model it has a digest of the code.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container
 from dataclasses import fields

@@ -1,7 +1,5 @@
 """Runs an application's SQL on a node's database, and keeps it away from the node's tables and transactions."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -5,8 +5,6 @@ after every step would take quadratic time. So the oldest packet of each sender 
 all that causal order needs. The others are offered as often as a budget allows, which steps and ticks fill.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 

@@ -9,8 +9,6 @@ a send by a task that reads no further delivery until its send has returned:
 A reply may exceed the limit on messages in transit, or else two such nodes could wait for each other for ever.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from contextlib import suppress

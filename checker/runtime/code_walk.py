@@ -14,8 +14,6 @@ Stores and frames contain names and digests that come from these walks. What a w
 therefore part of their format.
 """
 
-from __future__ import annotations
-
 import ast
 import dis
 import inspect

@@ -11,8 +11,6 @@ in the checker, a copy keeps the order of a dict, an object that two fields shar
     codec.decode(codec.pack(tree))         # (1, [2, 3])
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from gc import get_referents
 from operator import itemgetter

@@ -14,8 +14,6 @@ records `QUESTION` and `ANSWER`.
 The nonce begins with `_LIFE_MARK` and the node's life; the rest is drawn for each connection.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hmac
 import secrets

@@ -11,8 +11,6 @@ message would vanish. So the sender keeps a copy of each message that it has not
 destination, until that reports its delivery, and hands it over when the epoch ends (`RetainedCopies`).
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict, defaultdict
 from collections.abc import Callable, Iterable, Mapping
 

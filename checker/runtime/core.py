@@ -15,8 +15,6 @@ Most methods only pass a question on to one of these. A transport needs four: it
 things happen, and after each `take_output`, whose changes it stores, and whose frames it then transmits.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping
 from enum import Enum

@@ -1,7 +1,5 @@
 """Checks the argument `to` of a send, so that a node sends only as its model was checked and proved to."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from precede.models import Model

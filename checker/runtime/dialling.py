@@ -1,7 +1,5 @@
 """Opens a TCP connection to a host that may have several addresses."""
 
-from __future__ import annotations
-
 import asyncio
 import ipaddress
 import socket

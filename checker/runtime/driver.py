@@ -12,8 +12,6 @@ most of the time, so they are appended to the redo log. A node that starts from 
 commits, is *unverified*, and does nothing until it has met all its peers.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

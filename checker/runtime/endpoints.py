@@ -4,8 +4,6 @@ Unless all addresses are on this machine, TLS must keep strangers from reading t
 SetupError.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import os
 import socket

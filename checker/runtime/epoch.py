@@ -14,8 +14,6 @@ An epoch connects these parts, which know each member by its member rank:
     DeliveryLog      the order of the latest deliveries, which such a hand-over continues if the model keeps one order
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Mapping
 from typing import Any, NamedTuple
 

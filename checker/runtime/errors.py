@@ -1,7 +1,5 @@
 """The errors of the runtime, and its logger. Each text is one line: what is wrong, and if possible what to do."""
 
-from __future__ import annotations
-
 import logging
 
 from precede.models.errors import PrecedeError

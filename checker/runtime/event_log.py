@@ -4,8 +4,6 @@
 reads the steps of the model, which are in a second file beside each log (`step_records`).
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

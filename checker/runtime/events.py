@@ -1,7 +1,5 @@
 """What the runtime hands to the application."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple, Self
 
 make_tuple = tuple.__new__

@@ -1,7 +1,5 @@
 """What a node needs of the file system beyond SQLite: a lasting lock, syncing, and temporary files."""
 
-from __future__ import annotations
-
 import os
 import re
 import struct

@@ -1,7 +1,5 @@
 """Lets a child that a task has forked end as any program does, and without harm to its parent's event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import selectors
 from asyncio.selector_events import BaseSelectorEventLoop

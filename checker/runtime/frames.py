@@ -9,8 +9,6 @@ request to change the members. The envelope has the members' numbers, and the fr
 An array without the last field, `report`, has the long form of the header. Releases up to 0.9 wrote the short one.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 from zlib import crc32
 

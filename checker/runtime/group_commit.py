@@ -1,7 +1,5 @@
 """Waits for the disk in a thread, so that the event loop goes on, and the commits of that time share the next sync."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable

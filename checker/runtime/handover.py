@@ -14,8 +14,6 @@ epoch. Those releases stamped no messages and did not record what had arrived. W
 epoch of the upgrade could deliver a message twice, or before a cause from that time. `stamps.py` defines them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Collection, Iterator, Mapping
 from math import inf

@@ -7,8 +7,6 @@ back the senders.
 Deliveries have *inbox positions* from 1. Between them lie the beginnings of epochs.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 

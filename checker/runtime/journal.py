@@ -19,8 +19,6 @@
 From `held` to `handed`, except in `delivery`, processes and messages have the model's numbers.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Callable, Mapping
 from zlib import crc32

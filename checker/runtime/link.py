@@ -14,8 +14,6 @@ a restart has a `Journal`, a key-value store for the unacknowledged packets, and
 transmits.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple

@@ -6,8 +6,6 @@ Each node therefore draws a random *instance number* when its state is created. 
 sender knows, of all members. So a node with a new number is refused even by a peer that knew it only through others.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterable
 from zlib import crc32

@@ -8,8 +8,6 @@ The names that release 0.7 had for lambdas depended on the version of Python. So
 they are reproduced here: exactly for the running version, and by imitation for Python 3.11.
 """
 
-from __future__ import annotations
-
 import builtins
 import operator
 from functools import cached_property

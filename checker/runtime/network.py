@@ -12,8 +12,6 @@ newcomer is turned away while the connected life is sent a QUESTION. If that sen
 newcomer is a *rival*, which is told to stop. `peers` keeps track of this.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

@@ -4,8 +4,6 @@ This is what an application uses to exchange messages in causal order: `connect`
 core runs the algorithm, and the `Driver` does its input and output.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

@@ -4,8 +4,6 @@ It says to which process of which group the store belongs, and has the counters,
 restart notices both a damaged store and that of another node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any

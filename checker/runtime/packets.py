@@ -11,8 +11,6 @@ The stamps of these messages (`stamps`) come first, in a map that has its key tw
 there are several contents. Packets in the stores of releases up to 0.9 are the bare array.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import lru_cache

@@ -11,8 +11,6 @@ only one is admitted at a time:
    packets meanwhile.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from typing import Any

@@ -11,8 +11,6 @@ place*, and only the calls since its last snapshot are noted. If a call has got 
 the noted calls are repeated on the snapshot.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ A restart gives the entries to the restored core again. The core had no other in
 sends, and none of their packets has left, so each message gets the number and the dependencies that it had before.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from io import BytesIO
 

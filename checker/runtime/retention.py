@@ -7,8 +7,6 @@ A kept message also shows that its sender's messages since the previous one to s
 which must then not wait for them. So a message that is only for this process is kept too, without a large payload.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace

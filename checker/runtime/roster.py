@@ -4,8 +4,6 @@ In each epoch the model starts afresh, with processes 1 to n and messages from 1
 numbers. So the members 1, 2 and 5 have the member ranks 1, 2 and 3.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

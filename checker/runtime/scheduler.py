@@ -8,8 +8,6 @@ that deliver a message or pass it on for the first time are *urgent*, and taken 
 may be possible for ever, and are *paced*: only a few are taken at each tick of the clock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from operator import attrgetter
 from random import Random

@@ -4,8 +4,6 @@ All nodes of one account on one machine share the account secret. It is in a fil
 no other account can read.
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 import sys

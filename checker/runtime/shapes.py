@@ -5,8 +5,6 @@ may come from an untrusted peer, so building checks their types where a wrong on
 value and `p` its parts.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from array import array

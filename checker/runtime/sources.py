@@ -3,8 +3,6 @@
 `inspect.getsource` would not do: it returns all that shares a line with a lambda.
 """
 
-from __future__ import annotations
-
 import ast
 import linecache
 import re

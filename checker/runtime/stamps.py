@@ -7,8 +7,6 @@ such a time is *partial*. A member publishes the number of sends with which it h
 Lists are indexed by member rank.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 

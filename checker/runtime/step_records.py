@@ -7,8 +7,6 @@ All processes have the model's numbers, 1 to n. For example:
     {"step": "receive", "from": 2, "packet": 7, "delivers": ["2.5"]}
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Set
 from pathlib import Path
 from typing import Any

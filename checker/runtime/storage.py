@@ -3,8 +3,6 @@
 `tables` has the layout, `wal` notices a lost write-ahead log, and `application_sql` restricts the application's SQL.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import sqlite3

@@ -5,8 +5,6 @@ names their epoch. A node answers a frame of an earlier epoch with the change th
 member on, and stops a removed one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Mapping
 from typing import Any
 from zlib import crc32

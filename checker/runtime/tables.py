@@ -10,8 +10,6 @@ So appending an entry usually rewrites one page, and even the loss of the last e
 covers the number of records, the record `log`, and the redo log. The core has a checksum of its own for its records.
 """
 
-from __future__ import annotations
-
 import sqlite3
 import struct
 from zlib import crc32

@@ -4,8 +4,6 @@ The event loop's own TLS hides what a node must see: a connection whose handshak
 unfinished TLS record, and the alert that says why a certificate is refused. It also differs between event loops.
 """
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Awaitable, Callable
 

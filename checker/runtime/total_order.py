@@ -10,8 +10,6 @@ those that it passes on, or that still wait for it. From the same reports, all c
 Such a sequence exists, since the model would have gone on to one if the leavers had only been slow.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict, deque
 from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Lets an application handle a delivery, reply and confirm in one commit of its node's file."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Iterable, Iterator
 from contextlib import asynccontextmanager, contextmanager

@@ -18,8 +18,6 @@ begun the epoch. From then on it may only ask for fewer survivors, and only thos
 two members that begin different epochs of one number never both count each other as survivors.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from .epoch import Activity, Epoch

@@ -3,8 +3,6 @@
 It works on the text, since the stores of earlier releases have only that, and since an object prints its own fields.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 

@@ -22,8 +22,6 @@ So it is after `kill -9`, but not after a restart of the machine, nor in a copy.
 WAL mode until a node opens it.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import sqlite3

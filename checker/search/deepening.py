@@ -8,8 +8,6 @@ Both work for models and programs. A run with few sends is also a run within any
 from a small search is valid for the whole problem.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable
 from contextlib import suppress

@@ -4,8 +4,6 @@ Proofs, `minimal` and the comparison with TLC do much more work for each state, 
 user has set their bound, they make this search too, so that none is silent about a bug that `check` shows.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from precede.checker.core.bounds import Bounds

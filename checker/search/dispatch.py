@@ -9,8 +9,6 @@ Histories may call the model in ways that no run does, so an error there counts 
 search is given up, `forget_marks` drops its counts of executed statements.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from contextlib import suppress

@@ -9,8 +9,6 @@ whether the user has to wait, and so should see a violation before the result.
 If nothing is violated, the result is that of a check without directed runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from contextlib import suppress
 from dataclasses import replace

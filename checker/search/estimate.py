@@ -5,8 +5,6 @@ rounded so that the report claims no false precision. All times are processor ti
 computer do not change an estimate. Start at `Forecast`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from itertools import pairwise
 from math import ceil

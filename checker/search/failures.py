@@ -5,8 +5,6 @@ The search therefore supplies the events (`schedule`) that lead there. They are 
 reference semantics, until the exception recurs, and the user gets that run with the error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The outcome of a check as users get it: the result, its text, and the trace of its shortest counterexample."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass

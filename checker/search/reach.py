@@ -4,8 +4,6 @@ A search is *long* if it takes more than a few seconds. It is *hopeless* if it i
 time limit or about ten minutes. `estimate` gives the user measured seconds, on which no decision may depend.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from math import inf

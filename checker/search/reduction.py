@@ -6,8 +6,6 @@ finds short counterexamples. The last looks for shorter counterexamples than the
 fair cycles that it has not ruled out. The coverage marks of only one of these searches count.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ message, or delivers a message that is not addressed to it. Either looks like a 
 again with self-addressed messages, and if need be with `direct = False`, so that the hint names all lines at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from copy import copy

@@ -4,8 +4,6 @@ The choice of an engine (`dispatch`), the estimate of a long search (`estimate`)
 `--sends auto` (`deepening`) all need them, and share one series.
 """
 
-from __future__ import annotations
-
 import gc
 import itertools
 from collections.abc import Callable, Iterator, Sequence

@@ -4,8 +4,6 @@ The unit is the caller's. An interval does not count if the search has paused in
 searches.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from precede.checker.support.clock import paused_seconds

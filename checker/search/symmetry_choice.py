@@ -3,8 +3,6 @@
 The decision depends only on the problem, never on the clock, so the same command always gives the same result.
 """
 
-from __future__ import annotations
-
 from precede.checker.core.model_calls.full_checks import checks_every_call
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty

@@ -6,8 +6,6 @@ A model that never lets anyone send twice keeps causal order, but for a poor rea
   a send that the bound allows, and may do so for ever (a violation of SendProgress).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import nullcontext
 from dataclasses import replace

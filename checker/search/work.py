@@ -3,8 +3,6 @@
 The unit is one call of a user's model, about 70 microseconds. These calls are the cost of most searches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import exp, log
 

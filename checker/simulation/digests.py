@@ -4,8 +4,6 @@ Each function lists the same triples of integers as the `*_digest` function of t
 since their hashes are summed. `k` is a sender and `d` a destination; the other names are those of the models.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any
 

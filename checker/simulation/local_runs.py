@@ -5,8 +5,6 @@ the order, causal or semantic, that decides which waits are false. If `engine` i
 built-in algorithm runs, which implements only some of its readings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import nullcontext
 from dataclasses import dataclass, replace

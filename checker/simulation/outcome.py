@@ -4,8 +4,6 @@ The Python simulator and the compiled algorithms both return an `Outcome`. `comp
 part of the run after the warm-up. An unmeasured metric is None, never 0.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

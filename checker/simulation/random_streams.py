@@ -7,8 +7,6 @@ they use up no stream, and Python and compiled code agree on them.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

@@ -7,8 +7,6 @@ wait is false once none is.
 `p` is a process (from 1). `m` is a message and `c` a copy, both as indices into the `Schedule`.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -10,8 +10,6 @@ as they are enabled; joint steps of all processes (view changes) never do.
 `p` is a process (from 1). `m` is a message and `c` a copy, both as indices into the schedule.
 """
 
-from __future__ import annotations
-
 import heapq
 import time
 from collections import Counter

@@ -7,8 +7,6 @@ has received its warm-up and measured copies (`_truncate_schedule`). Throughout,
 a sender.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields
 from functools import partial
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ Workers need the driver's version of Python, and the files of a job under the sa
 Spark gives pages of Java stack traces, which `summarise_spark_error` reduces to the cause and a remedy.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

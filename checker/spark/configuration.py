@@ -4,8 +4,6 @@ As in Spark itself, a flag wins over `PYSPARK_SUBMIT_ARGS`, and that over `spark
 fill only what none of them sets.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -6,8 +6,6 @@ a job's settings and views do not leak. It also gives up quickly on a server tha
 of messages.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

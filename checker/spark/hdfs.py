@@ -1,7 +1,5 @@
 """Paths on HDFS, with the methods of `pathlib.Path` that the jobs use. Every failed file operation raises OSError."""
 
-from __future__ import annotations
-
 import errno
 import re
 import uuid

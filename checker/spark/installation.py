@@ -1,7 +1,5 @@
 """Finds the installation of Spark that PySpark will start, and the environment that gives it a suitable Java."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

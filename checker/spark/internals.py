@@ -5,8 +5,6 @@ session. A new release may lack any of these interfaces. A function here then do
 same, and otherwise raises EnvironmentProblem.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Run Spark's jobs so that Ctrl-C cancels them, and no other jobs of their context."""
 
-from __future__ import annotations
-
 import threading
 import uuid
 from collections.abc import Callable

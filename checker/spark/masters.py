@@ -4,8 +4,6 @@ A job runs either on a SparkContext, whose cluster is named by a *master* such a
 Connect server. `master` is the value of --master, and `spark` a session that the caller has passed; both may be None.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from typing import TYPE_CHECKING, Any

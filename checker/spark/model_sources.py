@@ -5,8 +5,6 @@ A model in a file takes along all that it reads while it is loaded and tried. On
 that stands for the root, so their paths relative to each other and to the working folder stay valid.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import pickle

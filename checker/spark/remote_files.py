@@ -3,8 +3,6 @@
 A file is read in ranges, so nothing is copied and no lock is needed. Every failed operation raises OSError.
 """
 
-from __future__ import annotations
-
 import errno
 import io
 import os

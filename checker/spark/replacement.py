@@ -1,7 +1,5 @@
 """Replace the result in an output folder only by a whole new one, which is computed in a hidden folder inside it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from pathlib import Path

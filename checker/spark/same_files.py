@@ -4,8 +4,6 @@ Each host may have its own `app.log`. So the driver takes a `FileDigest`, and ev
 it sees. A file that has only grown passes. So does one that differs only between the sampled parts.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import uuid

@@ -4,8 +4,6 @@ Jobs call `spark_session`, or `dataframe_session` if Spark Connect suffices. A p
 Jobs that run at the same time share it, each with its own SQL settings and views, and the last of them cleans up.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import re

@@ -4,8 +4,6 @@ Every function for a worker goes through `ship`. The code travels as a broadcast
 `addPyFile`; only Spark Connect, which has no broadcasts, gets a file. `worker_setup` installs it.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

@@ -1,7 +1,5 @@
 """File operations for the Spark jobs that work alike on local paths and on HDFS."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

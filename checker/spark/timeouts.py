@@ -1,7 +1,5 @@
 """A time limit for calls of client libraries, which would retry for minutes if their server does not answer."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from concurrent.futures import Future
 from threading import Thread

@@ -3,8 +3,6 @@
 The functions of this module travel with each task, so they may use only Python's standard library.
 """
 
-from __future__ import annotations
-
 import hashlib
 import importlib
 import marshal

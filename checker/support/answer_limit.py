@@ -6,8 +6,6 @@ and adds up the time between those looks that find one and the same call running
 `signals.every_cpu_seconds` is all that this needs of the system. Where that does nothing, there is no limit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

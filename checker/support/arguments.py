@@ -7,11 +7,10 @@ The annotations of the function say what each parameter takes. They are read as 
 imported only for type checkers.
 """
 
-from __future__ import annotations
-
 import inspect
 import re
 import reprlib
+from annotationlib import Format, get_annotations
 from collections.abc import Callable, Iterable, Mapping
 from difflib import get_close_matches
 from functools import wraps
@@ -52,6 +51,8 @@ def explain_arguments[Function: Callable[..., Any]](function: Function) -> Funct
     The arguments are examined only after a failure. So whatever works although the annotation lacks it, such as
     `verbose=1`, keeps working, and an error that no argument explains is passed on unchanged.
     """
+    # As text, `inspect.signature` and notebooks can read them too, although some names are not imported.
+    function.__annotations__ = get_annotations(function, format=Format.STRING)
 
     @wraps(function)
     def call(*args: Any, **keywords: Any) -> Any:

@@ -4,8 +4,6 @@ The main case is the compilation of a kernel at its first use: otherwise the sam
 first run, and finish on its second.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

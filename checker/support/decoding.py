@@ -5,8 +5,6 @@ the last 256 characters of Unicode, which are for private use. The surrogates of
 do: Arrow and Parquet cannot hold them, and they cannot stand for the bytes of damaged UTF-16.
 """
 
-from __future__ import annotations
-
 import codecs
 import io
 import re

@@ -4,8 +4,6 @@ Whoever needs only `precede.runtime`, or only `check` and `prove`, may install p
 and the other large packages. A command that needs one of those then prints this line instead of a traceback.
 """
 
-from __future__ import annotations
-
 from .portable import IN_BROWSER, describe_browser_limit
 
 DISTRIBUTIONS = {

@@ -5,8 +5,6 @@ finalizer such as `__del__` is running, and a bare `except:` does so too. Anothe
 same place. So the exception is raised by a trace function instead, at the next line outside that place.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Tells the user about output files that an earlier job wrote, and that could pass for those of the present one."""
 
-from __future__ import annotations
-
 import logging
 import os
 import re

@@ -4,8 +4,6 @@ Any of them may be a secret, so `$NAME` stands in its place. This is applied to 
 before they are cut or wrapped, and never to precede's own words.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

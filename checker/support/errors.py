@@ -5,8 +5,6 @@ violations. Each class of error has an exit code too. Code raises an error with 
 prints it.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """File input with size limits, and atomic file output."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

@@ -4,8 +4,6 @@ When a process closes a file, POSIX drops all its locks on that file, such as th
 program that has called precede would then lose data.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Makes Python's garbage collector run rarely while precede works, and gives the caller's thresholds back."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator
 from contextlib import contextmanager

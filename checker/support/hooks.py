@@ -4,8 +4,6 @@ An upper layer appends a function at start-up, and a lower one calls it: `html_r
 imports nothing of precede, since every command loads it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any

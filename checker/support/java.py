@@ -5,8 +5,6 @@ names, that `precede tlc --install` has downloaded (`tlc_download`), or that cam
 with the TLA+ Toolbox.
 """
 
-from __future__ import annotations
-
 import glob
 import os
 import re

@@ -1,7 +1,5 @@
 """Chooses the Java for a job: the first of JAVA_HOME, the PATH and precede's cache that starts and suits it."""
 
-from __future__ import annotations
-
 import locale
 import os
 import re

@@ -4,8 +4,6 @@ Its arguments are a temporary folder, and the folder to which Java will be moved
 cause of a failure as the last line of standard error.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

@@ -4,8 +4,6 @@ One process at a time fills a temporary folder, and one rename makes the Java vi
 download is a child process, `java_download`: the threads of its library could be neither stopped nor forked.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

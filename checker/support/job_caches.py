@@ -4,8 +4,6 @@ The caller may change a class or a function in place, as `%autoreload` does, so 
 A cache of such objects would also keep their modules alive.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, ClassVar, cast
 

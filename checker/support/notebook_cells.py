@@ -1,7 +1,5 @@
 """Names a notebook's cell as its user knows it. Python knows it by a made-up file such as 914900524.py."""
 
-from __future__ import annotations
-
 import sys
 
 

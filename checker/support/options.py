@@ -9,14 +9,13 @@ So a command and its Python function report a mistake with the same line. The fu
 An option takes effect or is refused: where a mode of the job would ignore it, the class calls `refuse_options`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import MISSING, Field, dataclass, field, fields, replace
 from enum import StrEnum
 from math import inf
 from numbers import Integral, Real
 from os import PathLike
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from .errors import UsageError
@@ -52,8 +51,8 @@ class FilePath:
 Rule = Integer | Number | Duration | ByteCount | FilePath | tuple[str, ...]
 """The values that an option accepts; a tuple of strings lists them."""
 SEED = Integer(0, 2**63 - 1)
-TEXT_TYPES = ("str", "str | None", "str | Path", "str | Path | None", "Path | None", "tuple[str, ...]")
-"""The annotations of the fields that take only strings or paths. A dataclass keeps its annotations as text."""
+TEXT_TYPES = (str, str | None, str | Path, str | Path | None, Path | None, tuple[str, ...])
+"""The annotations of the fields that take only strings or paths."""
 
 
 class Section(StrEnum):

@@ -1,7 +1,5 @@
 """The kinds of files that precede writes, and how each is recognised, whichever release wrote it."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

@@ -8,8 +8,6 @@ if it is empty, or precede's own output of that kind. Three things show that:
 - the same content as the new output, which then loses nothing.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

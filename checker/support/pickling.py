@@ -1,7 +1,5 @@
 """Lets cloudpickle, and PySpark's copy of it, send code with deferred annotations and lazy imports."""
 
-from __future__ import annotations
-
 import typing
 from io import BytesIO
 from operator import itemgetter

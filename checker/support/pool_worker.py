@@ -3,8 +3,6 @@
 A message on a pipe is its length in 8 bytes and then its content. An empty one means that the other process has ended.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import pickle

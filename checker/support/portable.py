@@ -1,7 +1,5 @@
 """Operating-system services (processors, memory, locks, pipes), with fallbacks for macOS, Windows and browsers."""
 
-from __future__ import annotations
-
 import math
 import mmap
 import os

@@ -8,8 +8,6 @@ the compiled loops of the search (kernels). The last worker, the *reserve*, gets
 waits: together they keep N processors busy.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import signal

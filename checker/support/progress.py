@@ -1,7 +1,5 @@
 """The progress line, and the formatting of counts and sizes for messages."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

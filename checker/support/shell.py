@@ -3,8 +3,6 @@
 That is a POSIX shell, or on Windows either of cmd.exe and PowerShell.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 import sys

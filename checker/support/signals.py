@@ -18,8 +18,6 @@ instructions of the main thread, and what it raises is raised there. On Windows,
 A process that hangs in native code is beyond all of this; `cli/supervisor.py` ends it from outside.
 """
 
-from __future__ import annotations
-
 import _thread
 import signal
 import threading

@@ -4,8 +4,6 @@ A result has a field `stopped`, such as "the time limit of 60 s was reached", or
 is a `Stopped`: an ordinary string for printing, from which `reason_of` gets the cause without parsing the words.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 
 

@@ -9,8 +9,6 @@ grandchild, and fires as soon as the thread that started the child ends. A syste
 has no guards.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

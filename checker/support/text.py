@@ -1,7 +1,5 @@
 """Operations on strings that Python lacks."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 

@@ -5,8 +5,6 @@ before has ended. Unlike with a plain executor, the calling thread takes tasks t
 phase without returning to the caller.
 """
 
-from __future__ import annotations
-
 import threading
 from collections import deque
 from collections.abc import Callable, Sequence

@@ -5,8 +5,6 @@ go into a temporary folder and are tried there. One rename makes that the latest
 changes nothing.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

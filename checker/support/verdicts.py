@@ -3,8 +3,6 @@
 A job decides several properties, and these functions combine the verdicts on them into one verdict and one exit code.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import StrEnum
 from typing import NamedTuple

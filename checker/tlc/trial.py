@@ -3,8 +3,6 @@
 TLC's makers publish each new build, and some change the language, the output or the exported syntax tree.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path

@@ -4,8 +4,6 @@ npm and pip fetch the versions in package-lock.json and requirements.txt. Downlo
 build/playground/, and are used again while their inputs are unchanged.
 """
 
-from __future__ import annotations
-
 import argparse
 import gzip
 import hashlib

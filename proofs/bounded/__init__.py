@@ -10,8 +10,6 @@ chooses who acts: `event.at[p]` says that p does, `event.message[q]` that the me
 sent it, and `event.dests[d]` that it goes to d. `readings["KS-2"]` is the letter of the reading chosen for KS-2.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from .algorithm import Algorithm

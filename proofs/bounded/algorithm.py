@@ -10,8 +10,6 @@ A `Bit` is a Python bool or a Z3 formula, and `Bits` maps keys to them. A messag
 `bounded`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import ClassVar, Protocol

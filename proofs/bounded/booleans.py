@@ -7,8 +7,6 @@ Counters are unary so that they need only Booleans: (True, True, False) is 2, an
 maximum is then a bitwise "or", and a comparison a bitwise implication.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping
 from typing import Any
 

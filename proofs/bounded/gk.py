@@ -11,8 +11,6 @@ In GK a message waits only for part of its causal past. The names and step label
 and n a unary number. `self.readings["GK-1"]` is the letter of the chosen interpretation of the ambiguous step GK-1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping
 from typing import ClassVar
 

@@ -7,8 +7,6 @@ delivered at P2. A message is named by its origin (see `bounded`).
 The dependencies of semantic order are kept separately.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 
 from .booleans import Bit, Bits, and_not, both, conj, disj, either, implies, neg, select_case

@@ -9,8 +9,6 @@ that the message of step 1 must still reach 2 and 3". To remove destinations fro
 subsets E of D, and states the condition under which D becomes E.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping
 from functools import cache
 from itertools import combinations

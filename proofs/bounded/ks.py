@@ -13,8 +13,6 @@ Example: after step 1 sends a message to process 3, its sender's state has ("in"
 carries them, and waits until the state of 3 has ("SR", 1).
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass
 from typing import ClassVar

@@ -8,8 +8,6 @@ since a step that nothing depends on could be omitted. Each encoding restricts t
 faster. A message is named by its origin (see `bounded`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 
 import z3

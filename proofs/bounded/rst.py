@@ -9,8 +9,6 @@ Bits, with the matrix under the name "M". The functions on matrices at the end a
 algorithms.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping
 from typing import ClassVar
 

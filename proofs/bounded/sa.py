@@ -10,8 +10,6 @@ Counters are unary, and `or_zero(n, keep)` clears the counter n unless `keep` ho
 steps. `self.readings["SA-1"]` is the letter of the chosen interpretation of the ambiguous step SA-1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping
 from typing import ClassVar
 

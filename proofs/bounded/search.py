@@ -5,8 +5,6 @@ model of both is a counterexample, and a shortest one, since k grows from 1. The
 event can happen at all, so that a property is not reported to hold when nothing could have violated it.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -9,8 +9,6 @@ and receives[1]. The solver chooses only these variables. States and packet cont
 `Algorithm` computes step by step. A message or signal is named by its origin (see `bounded`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -3,8 +3,6 @@
 The proofs handle no signal themselves. The package `precede` installs the checker's callbacks when it is imported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from typing import NamedTuple

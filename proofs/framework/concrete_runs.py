@@ -8,8 +8,6 @@ Example: `interpretation_of(a=(1, {3}), b=(1, {3}))` says that process 1 has two
 with the negation of causal order, the algorithm allows this run, and the claim is refuted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any

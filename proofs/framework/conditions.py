@@ -7,8 +7,6 @@ The resource limit (Z3's `rlimit`) counts steps of the solver, not time. So a co
 on an idle and on a busy machine, and after any other queries.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Iterable, Sequence

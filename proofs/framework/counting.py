@@ -12,8 +12,6 @@ In formulas, m and n are messages and d is a process. dest(m, d) says that m goe
 process sends m and later n. Axioms and conjuncts of invariants are pairs (name, formula).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

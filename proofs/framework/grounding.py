@@ -8,8 +8,6 @@ The result is equivalent if there are no other elements and all function values 
 range over the listed integers only, which suffices for formulas that concern no larger ones.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import fields, is_dataclass, replace
 from itertools import product

@@ -9,8 +9,6 @@ that very node in the original context; Z3 shares equal terms, so this is a comp
 this test, or use other theories than integers and uninterpreted functions, are left to Z3's own `translate`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache

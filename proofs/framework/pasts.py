@@ -8,8 +8,6 @@ unconstrained for unsent messages, so a send picks a message for which they fit.
 and m, n, k and x messages. In a step, i sends the message M, or j delivers it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import z3

@@ -5,8 +5,6 @@ A condition (see `theorem`) counts only if all random seeds agree, so that no pr
 Many theorems rest on the same inductive invariant; the cache lets them share its conditions.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -8,8 +8,6 @@ The runs of `gk_runs` are for an algorithm in which events depend on each other 
 internal events, and are read from the relations `happened@1`, `happened@2` and so on in the same way.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

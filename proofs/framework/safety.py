@@ -6,8 +6,6 @@ parts. Every state has a field `pasts`, which says what each process causally kn
 (name, formula).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import wraps
 from typing import Any

@@ -7,8 +7,6 @@ there are, say, only three processes and three messages. A model with that limit
 In formulas, p is any process and m any message; i and j are the sender and the receiver of an action.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Check satisfiability with Z3; never treat `unknown` as `unsat`. Deadlines and Ctrl-C interrupt a running query."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from contextlib import AbstractContextManager

@@ -4,8 +4,6 @@ An action is a substitution: it defines each relation after the step by a formul
 that a proof depends on a step of the algorithm, a test disables the step and expects the proof to fail.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, TypeVar
 

@@ -8,8 +8,6 @@ Many functions take `Steps`, the steps of the algorithm that are enabled. Proofs
 out, and expect the proof to fail.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

@@ -18,8 +18,6 @@ The encoding is bounded model checking. Each step has one Boolean per possible `
 Z3 formula. The holder's facts are variables too, so one solver answers the question for every set of facts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import chain, combinations, product

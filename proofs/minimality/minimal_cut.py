@@ -9,8 +9,6 @@ since b itself waits for a.
 and delivers a copy at d once d has delivered each m with a fact (m, d) on the copy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property

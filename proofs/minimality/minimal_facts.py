@@ -16,8 +16,6 @@ the acting processes, but in which the same delivery is correct. In the example,
 alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 

@@ -13,8 +13,6 @@ crash or restart is an internal step. The engine first tries light pasts, which 
 closure.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 

@@ -14,8 +14,6 @@ the event that transmitted copy c, to(c) its receiver, and ahead(e, c) says that
 Two events may be the same send in different runs, so only a single past orders them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 

@@ -6,8 +6,6 @@ and jang. A wait is a condition that delays a delivery. `needed_for` says what b
 nothing breaks, and None if that is unknown.
 """
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from pathlib import Path

@@ -5,8 +5,6 @@ for ever. A reading, such as CY-3a, is one interpretation of an ambiguous step o
 describes each. A round ends when the packets that were in transit at its start are received or have to wait.
 """
 
-from __future__ import annotations
-
 import json
 
 import pytest

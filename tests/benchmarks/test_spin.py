@@ -1,7 +1,5 @@
 """Tests of `precede bench --against spin`. SPIN must count the same states as precede on the Promela models."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """What a user sees of a violation in the terminal, and the help pages."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import subprocess

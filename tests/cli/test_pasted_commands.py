@@ -1,7 +1,5 @@
 """Tests that the commands and options which precede prints mean in a shell what they say. Each goes through `sh`."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Tests that answers are short, that `--verbose` has the rest, and that a model's prints do not bury them."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from types import SimpleNamespace

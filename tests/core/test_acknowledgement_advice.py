@@ -1,7 +1,5 @@
 """Tests that the advice for an acknowledgement, written as a newcomer would, leads to a verdict in one round."""
 
-from __future__ import annotations
-
 import pytest
 
 from precede import check

@@ -1,7 +1,5 @@
 """Tests what `core.code` says about a model's source, its classes, and the code that it leads to."""
 
-from __future__ import annotations
-
 import ast
 from pathlib import Path
 from types import ModuleType

@@ -3,8 +3,6 @@
 In the default mode the analysis starts after a few calls here, so that it decides nearly all calls of a small search.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Tests that the sentence above a counterexample is true of its run, also if one step delivers several messages."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

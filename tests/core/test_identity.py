@@ -5,8 +5,6 @@ set order, hidden state, and false symmetry.
 that its sets iterate in reverse order. The faulty models are in tests/cases/check.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict, deque, namedtuple
 from decimal import Decimal
 from enum import IntEnum

@@ -1,7 +1,5 @@
 """Tests that generated code gives a value the key of the general functions, and builds the same value from that key."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter, OrderedDict, defaultdict, deque
 from decimal import Decimal

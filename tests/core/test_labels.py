@@ -1,8 +1,6 @@
 """Tests of step labels, comments such as `# R1` in a model: which comments are labels, and how often each labelled
 statement is counted as executed, as waiting or as changing a value."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests of loading a built-in model by name or a user's class from a file, and of the message for each mistake."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

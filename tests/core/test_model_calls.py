@@ -5,8 +5,6 @@ destination) pairs that a state or packet records. With `self_addressed="at-send
 message within the send step. A reading, such as RST-3b, is one interpretation of an ambiguous step of a paper.
 """
 
-from __future__ import annotations
-
 import itertools
 import random
 import re

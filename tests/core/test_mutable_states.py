@@ -3,8 +3,6 @@
 The models are in tests/cases/check/mutable.py.
 """
 
-from __future__ import annotations
-
 import copy
 import itertools
 import random

@@ -1,7 +1,5 @@
 """Tests that a model never sees two arrivals as one object, and that it keeps the identities which Python keeps."""
 
-from __future__ import annotations
-
 import operator
 from dataclasses import dataclass
 from enum import Enum

@@ -1,7 +1,5 @@
 """Tests of selecting built-in properties by name and loading a user's property functions, with their error messages."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

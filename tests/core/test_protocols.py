@@ -3,8 +3,6 @@
 docs/guides/checking.md has larger examples, and the random models compare every engine with the reference explorer.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from operator import attrgetter, methodcaller
 

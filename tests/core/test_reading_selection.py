@@ -1,7 +1,5 @@
 """Tests of `--reading`, which selects an interpretation of an ambiguous step by id (such as KS-2a), and its errors."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -4,8 +4,6 @@ Labels are comments such as `# R1` in a model; a search counts how often each la
 C-B-4, is a statement of a paper that `precede claims` checks.
 """
 
-from __future__ import annotations
-
 import pickle
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

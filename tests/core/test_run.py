@@ -5,8 +5,6 @@ destination); it waits while the receiver's delivery condition refuses it. In th
 and then to P2, which delivers that message and sends to P3.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -3,8 +3,6 @@
 Along random walks of small toy models, both must have the same successor states and the same violations.
 """
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from copy import copy

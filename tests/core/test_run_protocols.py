@@ -7,8 +7,6 @@ in the channel. `run.apply` returns a record of the step, whose field `wrong` ha
 buffered messages. A joint step is a step of all processes together. A direct model has no buffers, relays or signals.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.result import FaultEvent, InternalEvent, JointEvent, ReceiveEvent

@@ -4,8 +4,6 @@ The line "m3: 2 -> 3 after m2" means that P2 sends m3 to P3 after it has deliver
 second message of P1.
 """
 
-from __future__ import annotations
-
 import random
 
 import pytest

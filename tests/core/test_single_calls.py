@@ -1,8 +1,6 @@
 """Tests that a user's model is called once where its code allows that, and that a late or rare breach of the contract
 is still found."""
 
-from __future__ import annotations
-
 import gc
 import random
 import re

@@ -1,8 +1,6 @@
 """Tests of the messages that users get for mistakes in their own models and properties, such as hidden state or
 dependence on set order. Exit code 75 means an error in the model, and 11 an undeliverable message."""
 
-from __future__ import annotations
-
 from pathlib import Path, PurePosixPath
 
 import pytest

@@ -5,8 +5,6 @@ Its claim, C-X-1a, is that a message is delivered after all messages that preced
 receipt. The wrapper `Arrivals` buffers packets and records that relation.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

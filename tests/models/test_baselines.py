@@ -8,8 +8,6 @@ their authors (see the manual). A spec is a model's name followed by readings, s
 load is the widest kind of destination sets that it supports.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cache
 from typing import Any

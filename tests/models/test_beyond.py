@@ -3,8 +3,6 @@
 A Hypothesis state machine generates each run and then drives it to its end. Passing is evidence, not proof.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -6,8 +6,6 @@ carries from BUF: all that d may lack (BJ-1a), those addressed to d (b), those n
 and not yet sent to d (d).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

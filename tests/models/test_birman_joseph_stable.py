@@ -5,8 +5,6 @@ Each packet piggybacks the earlier messages in the sender's buffer, BUF. A messa
 its destinations are known to have it. `repeats` limits the retransmissions of each message.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

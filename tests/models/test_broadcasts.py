@@ -1,7 +1,5 @@
 """The broadcasts that survive crashes, their classic mistakes, and the model of Partisan's causal labels."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from pathlib import Path

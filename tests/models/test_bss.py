@@ -5,8 +5,6 @@ T[i] = V[i] + 1 and T[k] <= V[k] for all other k (BSS-5a). Its variants test onl
 others (c), or T[i] >= V[i] + 1 and the others (d).
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.models import Message, Packet, Step

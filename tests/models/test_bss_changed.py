@@ -7,8 +7,6 @@ in the rest on arrival. Under BSS-4b it carries those changed since the last mes
 fills in the rest on delivery.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -5,8 +5,6 @@ BSS is the algorithm of Birman, Schiper and Stephenson. A message goes to one gr
 process does not belong are kept and sent (BSS-3a), dropped (b), or kept but never merged (c).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

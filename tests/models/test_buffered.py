@@ -8,8 +8,6 @@ while a packet waits (X-6).
 wrapped models (RST, KS, Jang, BSS) are causal-order algorithms; `Null` orders nothing.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.models import Message, Model, Packet, Step

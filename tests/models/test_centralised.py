@@ -7,8 +7,6 @@ through it: everything (a), only multicasts (b), or everything but own copies (c
 sequence numbers: none (a), those to the coordinator (b), those from it (c), or both (d).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -10,8 +10,6 @@ list excludes (a) or includes (b) the current message; and whether the second in
 own messages.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

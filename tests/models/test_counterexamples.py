@@ -5,8 +5,6 @@ KS (Kshemkalyani and Singhal) and Jang (Jang et al.) keep logs of messages that 
 message to d covers an earlier one: it waits for it, so the fact about the earlier one becomes redundant.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -3,8 +3,6 @@
 The sizes stand for the time: the largest default check, of `serialised-multicast`, needs about a quarter of the minute.
 """
 
-from __future__ import annotations
-
 import json
 
 import pytest

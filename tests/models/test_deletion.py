@@ -6,8 +6,6 @@ A pair (victim, cause) says that the entry `cause` makes the entry `victim` obso
 been deleted has no effect, so the result depends on the order of the pairs.
 """
 
-from __future__ import annotations
-
 from itertools import permutations
 
 import pytest

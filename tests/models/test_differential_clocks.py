@@ -8,8 +8,6 @@ and deliveries (SK-1a), or only sends (b). LS holds the value of c at the last s
 update of each entry. T holds each sender's full vector, rebuilt on arrival (SK-2a) or on delivery (b).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

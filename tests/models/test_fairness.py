@@ -4,8 +4,6 @@ receiving. The tests look for starving cycles in the reference explorer's state 
 A state is starving if a fair run can cycle through it for ever without delivering some message.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.models import Model

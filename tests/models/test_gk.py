@@ -10,8 +10,6 @@ Of the steps of a send, E1 tests whether MCV must advance (CONC then moves to PR
 of a receipt, R1 waits until DELIV reaches SP, and R7 and R8 merge the matrices.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -6,8 +6,6 @@ wait for, and travels as SP; CONC counts the other known messages. Step E1 of a 
 PREV. The keyword arguments of `GK` select readings.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any, NamedTuple
 

@@ -7,8 +7,6 @@ through the representative (KS-30a), directly with KS (b), or directly with Null
 representatives forward on arrival instead of on delivery.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

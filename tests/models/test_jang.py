@@ -9,8 +9,6 @@ inserts the new message's tuple, R5 deletes obsolete tuples, R6 intersects two t
 destination from the older of two tuples of one sender.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.models import Message, Packet, Step

@@ -6,8 +6,6 @@ delivery condition. Step d3 removes from DP a delivered message's direct predece
 (KK-1b).
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

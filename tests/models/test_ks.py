@@ -6,8 +6,6 @@ each sender. SND(n) and RCV(n) are the paper's steps of a send and a receipt: SN
 RCV(1) waits, RCV(4) merges O_M into LOG, and RCV(5) purges empty entries.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.models import Message, Packet, Step

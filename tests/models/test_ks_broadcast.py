@@ -7,8 +7,6 @@ holds the latest known clock of each sender, O_M is its value on a packet, and S
 each sender. Dests, the destinations of a logged message, excludes the sender, or under KS-24b includes it.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.models import Message, Packet, Step

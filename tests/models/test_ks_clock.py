@@ -6,8 +6,6 @@ clock delivered from each sender. The paper's clock ticks only at sends; it also
 at internal events too under KS-15c.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

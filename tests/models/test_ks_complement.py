@@ -7,8 +7,6 @@ are the destinations that may still lack that message. nd measures the transmitt
 (KS-4a), the sum of their sizes (b), or the largest (c).
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.models import Message, Packet, Step

@@ -8,8 +8,6 @@ also drops entries that were sent on every channel. A later message to d covers 
 longer names d.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -9,8 +9,6 @@ a new id (c); or the leaver's id with a clock that starts at `INCARNATION` (d). 
 empty entry for the new process.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

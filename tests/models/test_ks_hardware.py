@@ -6,8 +6,6 @@ message). In plain KS, step SND(2) reduces the log for each destination. Here th
 (KS-9a), on arrival (b), or on delivery without deleting empty entries (c).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

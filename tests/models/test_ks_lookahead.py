@@ -12,8 +12,6 @@ without the receiver (c) or with it (d); or nothing (e). `wait` (KS-13) says wha
 once (a), one after another (b), or the entries as the lookahead has changed them (c).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -6,8 +6,6 @@ message), and SR the last clock delivered from each sender. The keyword argument
 describes them.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

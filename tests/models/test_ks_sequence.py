@@ -4,8 +4,6 @@ KS is Kshemkalyani and Singhal's algorithm. Under KS-31b a packet arrives in seq
 Under KS-31c it stays in the network until it is both in sequence and deliverable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

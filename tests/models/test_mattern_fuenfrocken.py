@@ -7,8 +7,6 @@ whether a multicast is refused (a), sent as successive unicasts (b), sent at onc
 the sender releases it (d); and whether a message is acknowledged on arrival (a) or on delivery (b).
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

@@ -11,8 +11,6 @@ Variants d and e are like c, but the send waits until all members of k, or of al
 `updated` (MR-2) says whether C and K change on arrival or on delivery.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import pytest

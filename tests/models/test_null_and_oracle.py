@@ -2,8 +2,6 @@
 past.
 """
 
-from __future__ import annotations
-
 from precede.models import Message, Packet, Step
 from precede.models.null import Null, NullState
 from precede.models.oracle import History, Oracle, OracleState, Sent

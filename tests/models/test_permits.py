@@ -6,8 +6,6 @@ transmit until the sender follows it with a permit. SB is the send buffer of hyb
 steps of its retransmission timer.
 """
 
-from __future__ import annotations
-
 import json
 from itertools import product
 

@@ -7,8 +7,6 @@ for the other destinations, and d6 prunes delivered pairs. A later message to d 
 then redundant.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

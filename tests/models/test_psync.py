@@ -6,8 +6,6 @@ d1 is the delivery condition. A named predecessor that is not addressed to the r
 ignored under PS-1c; PS-1a allows only broadcasts.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

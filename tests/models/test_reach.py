@@ -2,8 +2,6 @@
 processes and 4 sends, and has the known counts. test_default_checks.py decides every model as `precede check` does.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -6,8 +6,6 @@ waits until DELIV reaches the receiver's column. PRS is the algorithm of Prakash
 arguments of `RST` select readings; models/rst.py describes them.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.models import Message, Packet, Step

@@ -8,8 +8,6 @@ there. K=0 selects the default, n + 1; K=9 is never exceeded by three processes.
 readings; models/sa.py describes them.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -6,8 +6,6 @@ column, the victim, to its process, after which the sender needs only one entry 
 arguments of `SA` select readings; models/sa.py describes them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any

@@ -5,8 +5,6 @@ A process whose matrix of delivery constraints has more than K non-zero entries 
 (control) message. DELIV counts the deliveries from each sender.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path

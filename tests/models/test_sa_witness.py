@@ -6,8 +6,6 @@ M[a][b] = x means that b must first deliver x messages of a. When M has more tha
 one column away in an extra message. A ghost record is read only by the checker.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -7,8 +7,6 @@ instead of on delivery (e). `inner` selects the algorithm within a zone: Kshemka
 matrix algorithm RST (b). A packet's `ahead` holds the destinations that it must still reach.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -7,8 +7,6 @@ the last in the whole system, passed with the token (c). `own_copy` says when a 
 delivered: at the send (x), after the attached broadcast (y), or when its copy comes through the network (z).
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.models import Message, Packet, Signal, Step, Steps

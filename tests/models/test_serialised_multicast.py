@@ -7,8 +7,6 @@ sends (b); or that one, also changed by deliveries (c). `own_copy` says when a s
 (x), after the attached message (y), or like any other copy (z).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -7,8 +7,6 @@ other destinations. The clock also ticks at deliveries under SES-2b, and only af
 SES-3b drops pairs known to be satisfied, and SES-3c sends the message's own pair.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.models import Message, Packet, Step

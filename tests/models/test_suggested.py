@@ -6,8 +6,6 @@ Kshemkalyani) orders only semantically dependent messages. SA (Sanchez and Alvar
 its matrix has more non-zero entries than a threshold; with phases, one round of them empties all matrices.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.simulation.compiled.kernels import simulate

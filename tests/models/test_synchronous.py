@@ -5,8 +5,6 @@ Under KS-27a a send and its delivery are one step (a rendezvous). Under KS-27b t
 delivery is acknowledged.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.models import Message, Packet, Signal, Step, Steps

@@ -5,8 +5,6 @@ the unicasts causally does not order the multicasts.
 happen in between (X-7c). The inner models are causal-order algorithms, except `Null`, which orders nothing.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.models import Message, Model, Packet, Step

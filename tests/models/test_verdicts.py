@@ -5,8 +5,6 @@ RST is the matrix algorithm of Raynal, Schiper and Toueg; KS (Kshemkalyani and S
 undelivered messages. A label such as RCV(1) or R8 names a step of a paper's pseudo-code.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import NamedTuple
 

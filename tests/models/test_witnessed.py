@@ -5,8 +5,6 @@ RST (Raynal, Schiper and Toueg) keeps a matrix of counters, SES (Schiper, Eggli 
 (Kshemkalyani and Singhal) keeps exactly the required facts.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.analyses.comparison import compare_models

@@ -5,8 +5,6 @@ multicasts into unicasts (X-7). Only a direct model, one without buffers, relays
 model's load is the kind of destination sets that it supports.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -5,8 +5,6 @@ The first test says what each claim means. A keyword argument of the model selec
 {"C-BJ-1": 3} says that a shortest run refuting that claim has three steps.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

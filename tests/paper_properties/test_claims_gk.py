@@ -11,8 +11,6 @@ A keyword argument of the model selects a reading. A result such as {"L3": 2} sa
 C-GK-L3 has two steps. The suffix -msg states a claim for packets.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

@@ -11,8 +11,6 @@ ones. Step E1 tests whether MCV must advance. Claim ids omit the prefix C-GK-; L
 for property and FC for false causality (order without dependency).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cache
 from typing import Any

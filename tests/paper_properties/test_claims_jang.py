@@ -9,8 +9,6 @@ to R9 those of a receipt.
 A keyword argument of the model selects a reading.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

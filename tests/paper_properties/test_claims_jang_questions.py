@@ -7,8 +7,6 @@ of a receipt. A redundant fact has a type: 2, delivered here; 3, delivered elsew
 this process; 5, replaced by a send of another. Claim ids omit the prefix C-J-.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cache
 from typing import Any

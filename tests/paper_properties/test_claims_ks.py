@@ -9,8 +9,6 @@ A keyword argument of the model selects a reading. A result such as {"C-KS-L1": 
 that claim has five steps.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

@@ -10,8 +10,6 @@ Claim ids omit the prefix C-KS-; L stands for lemma, T for theorem, SUF for the 
 form about packets.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

@@ -13,8 +13,6 @@ sent before it. COL: a process's own column is zero. PIG: by the pigeonhole prin
 two entries. SZ: sizes are O(K).
 """
 
-from __future__ import annotations
-
 import inspect
 from dataclasses import replace
 from functools import cache

@@ -6,8 +6,6 @@ of the non-zero cells with their counts. K is the limit on non-zero entries, and
 encoding is linear if it takes at most 8 K bytes.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

@@ -6,8 +6,6 @@ step, such as KS-2a. Its evidence is a list of commands with their expected resu
 and arrivals of a run.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -6,8 +6,6 @@ with expected results; "violated 4" means a counterexample of 4 steps. `decide()
 the evidence that was run, with its outcomes.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.cli.evidence import build_task

@@ -3,8 +3,6 @@
 A fact (m, d) says that message m must still reach process d.
 """
 
-from __future__ import annotations
-
 import random
 import re
 from dataclasses import replace

@@ -4,8 +4,6 @@ A row of the registry (checker/papers/registry) is a claim, such as C-KS-T4, or 
 ambiguous step, such as KS-2a. Its evidence is a list of commands with their expected results.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

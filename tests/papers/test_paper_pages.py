@@ -5,8 +5,6 @@ A row of the registry (checker/papers/registry) is a claim of a paper, such as C
 question that the paper leaves open, such as KS-16b.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from dataclasses import replace

@@ -5,8 +5,6 @@ with expected results. The rows here are the claims of Jang et al. (C-J), of San
 baseline algorithms (C-B). `precede claims --all --check` runs all evidence of all rows.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.papers.loader import load_registry

@@ -4,8 +4,6 @@ every variant that a model offers.
 Ids of claims start with "C-". The registry has one row for each claim and each variant.
 """
 
-from __future__ import annotations
-
 import tomllib
 from pathlib import Path
 

@@ -6,8 +6,6 @@ names its model. Its evidence is a list of commands with expected results, such 
 steps). Evidence marked `repair` tests a fix; `deciding` is the evidence that counts towards the verdict.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.papers.loader import load_registry, parse_rows, select_rows

@@ -6,8 +6,6 @@ The model "ks" violates Minimality under the reading KS-2a. Evidence is a comman
 with its outcomes.
 """
 
-from __future__ import annotations
-
 import json
 
 import pytest

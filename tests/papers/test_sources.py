@@ -5,8 +5,6 @@ Each claim is a row of the registry. `about` names its model, `sense` says in wh
 the file of its independent test. A claim is second-hand if it rests on a paper known only through other papers.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -5,8 +5,6 @@ default. An aspect is a group of properties, such as "delivery". The model "ks" 
 a violation of it refutes only the former.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.papers.rows import RegistryRow

@@ -5,8 +5,6 @@ A row of the registry is a claim of a paper or an interpretation of one of its s
 with expected results, and a job is one such run.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from functools import partial

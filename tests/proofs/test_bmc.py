@@ -7,8 +7,6 @@ independent steps. A reading, such as KS-6c, is one interpretation of an ambiguo
 checker/papers/registry/ lists them.
 """
 
-from __future__ import annotations
-
 import pytest
 import z3
 

@@ -10,8 +10,6 @@ of their ambiguous step 2. The id lists below only pin which claims are refuted 
 leads to the statements.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from functools import cache

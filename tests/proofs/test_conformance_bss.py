@@ -6,8 +6,6 @@ a pseudo-code step from the Z3 system must be detected.
 BSS is the vector-clock broadcast of Birman, Schiper and Stephenson: V is a process's clock, and T a packet's.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

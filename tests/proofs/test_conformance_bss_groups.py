@@ -7,8 +7,6 @@ BSS is the algorithm of Birman, Schiper and Stephenson, here with one vector clo
 on a packet.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

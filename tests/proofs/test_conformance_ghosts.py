@@ -5,8 +5,6 @@ step. Each imported mapping links the two for one algorithm. The test removes on
 expects that ghost to be the first difference.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -9,8 +9,6 @@ messages that a new one must wait for, and CONC the other known ones; a packet c
 marks the boundary between the two, and DELIV counts deliveries.
 """
 
-from __future__ import annotations
-
 import pytest
 import z3
 

@@ -8,8 +8,6 @@ Singhal (KS). LOG lists the known messages that may be undelivered, and PREV tho
 packet carries them as SL and SP. MCV marks the latest event that PREV covers.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

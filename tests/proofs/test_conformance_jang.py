@@ -7,8 +7,6 @@ CI is the log of tuples (sender, number, D), where D holds the destinations that
 log on a packet. DC lists the messages that a packet waits for, and DLV the last one delivered from each sender.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -7,8 +7,6 @@ V counts the messages of each sender. DP holds the direct predecessors of the ne
 (leaves) of the causal past; DPM is its value on a packet. `hb` is happens-before.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

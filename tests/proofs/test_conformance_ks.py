@@ -7,8 +7,6 @@ KS is Kshemkalyani and Singhal's algorithm. Its LOG has entries for messages, ea
 may still lack it. O and OD are the entries and sets on a packet.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -7,8 +7,6 @@ KS is Kshemkalyani and Singhal's algorithm. For broadcasts its LOG is a vector o
 O_M is that vector on a packet, and SR holds the last clock delivered from each sender.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

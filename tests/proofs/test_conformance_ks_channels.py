@@ -7,8 +7,6 @@ KS is Kshemkalyani and Singhal's algorithm, whose packets carry a log, O_M. With
 the differences from the previous log on its channel; the sender keeps that log in `told`, and the receiver in `heard`.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

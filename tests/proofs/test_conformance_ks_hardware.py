@@ -7,8 +7,6 @@ KS is Kshemkalyani and Singhal's algorithm. With hardware multicast all destinat
 receiver does the work of the sender's step SND(2).
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -8,8 +8,6 @@ allows it to transmit its own. The vectors ls, ld and lp hold, for each peer, th
 permitted.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -7,8 +7,6 @@ PRS is the algorithm of Prakash, Raynal and Singhal. The causal barrier CB[d] li
 next message to d must wait for; CBM is its value on a packet. DELIV is the matrix of known deliveries.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

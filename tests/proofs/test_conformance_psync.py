@@ -7,8 +7,6 @@ A process's view, G, is its graph of known messages. A packet names the leaves o
 successor.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

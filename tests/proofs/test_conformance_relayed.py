@@ -7,8 +7,6 @@ In the centralised model, the coordinator P1 serves (forwards) every message. In
 up to the representative of its sender's cluster, across to other representatives, and down to its destinations.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -7,8 +7,6 @@ RST is the algorithm of Raynal, Schiper and Toueg. The matrix SENT counts the kn
 value on a packet, and DELIV counts the deliveries from each sender.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

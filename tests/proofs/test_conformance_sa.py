@@ -12,8 +12,6 @@ For each step of the model (`taken`), `difference_in` applies the matching Z3 ac
 that triggers one extra message, for example, is the action "user send" followed by "extra send".
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, replace
 from itertools import product

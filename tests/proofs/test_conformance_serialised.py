@@ -8,8 +8,6 @@ holds the last number delivered from each sender. A sender's own broadcast waits
 delivered.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -7,8 +7,6 @@ SES is the algorithm of Schiper, Eggli and Sandoz. T is a process's vector clock
 the vector that a message to them must wait for. tm and VM are their values on a packet.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -8,8 +8,6 @@ acknowledgement (stop and wait). In Mattern and Fuenfrocken's protocol, messages
 acknowledged, and in IN at the receiver until delivered. A signal is an acknowledgement.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

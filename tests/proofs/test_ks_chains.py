@@ -14,8 +14,6 @@ packet carries its facts in O_M. `firsts` maps each process to the destinations 
 that exists only in the proof.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from functools import cache

@@ -9,8 +9,6 @@ edit; it survives if the proof still succeeds. `BROKEN` lists edits that must be
 `SURVIVORS` the harmless ones among generated mutants. Claim ids are listed in proofs/catalog.py.
 """
 
-from __future__ import annotations
-
 import random
 from itertools import islice
 

@@ -8,8 +8,6 @@ by a token, synchronous sends, and relaying. C-KS-V4 says that on FIFO channels 
 such as s1, names a step of the pseudo-code.
 """
 
-from __future__ import annotations
-
 import random
 
 import pytest

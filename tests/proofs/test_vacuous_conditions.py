@@ -5,8 +5,6 @@ prove consistency; the theorems' non-vacuity checks do that. By default only eac
 `pytest -m sweep` adds those of the inductions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import pytest

@@ -7,8 +7,6 @@ replayed on the Python model. A `Cut` is the causal past of a state or a copy. 1
 Ids such as KS-6c name readings, the interpretations of ambiguous steps of the paper that the model lists.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import random

@@ -4,8 +4,6 @@ The ids are listed in `precede.proofs.catalog`. One that starts with C- names a 
 names a reading: variant a of the paper's ambiguous step KS-2.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from functools import cache

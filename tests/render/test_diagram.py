@@ -4,8 +4,6 @@ A wait bar marks the time during which the receiver's delivery condition refuses
 P1 sends to P3 and then to P2, which delivers that message and sends to P3.
 """
 
-from __future__ import annotations
-
 import xml.etree.ElementTree as ElementTree
 from dataclasses import replace
 from itertools import combinations

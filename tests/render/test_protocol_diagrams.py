@@ -5,8 +5,6 @@ send from P1 to P2. The arguments of `ReceiveEvent` are the receiver, the messag
 alternative, the sender, and the index in the channel.
 """
 
-from __future__ import annotations
-
 import xml.etree.ElementTree as ElementTree
 from itertools import combinations
 

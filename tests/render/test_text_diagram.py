@@ -1,7 +1,5 @@
 """The space-time diagram in text: what it shows, and that any chart fits its width."""
 
-from __future__ import annotations
-
 import io
 import random
 from pathlib import Path

@@ -3,8 +3,6 @@
 Time limits run on a clock that advances whenever it is read, so that no test depends on the speed of the machine.
 """
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

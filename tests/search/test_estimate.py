@@ -3,8 +3,6 @@
 The estimate is extrapolated from small searches: the same problem with fewer sends.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """A call counts only if a run makes it: its exception, its labels, and the faults that combine with it."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import Any

@@ -5,8 +5,6 @@ Both must count the same states and transitions, and the engine's counterexample
 violation is reproduced). A scenario is a script that fixes which messages are sent.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

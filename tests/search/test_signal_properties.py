@@ -1,7 +1,5 @@
 """A user's property of packets applies to signals too, and is an error if it raises on one."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

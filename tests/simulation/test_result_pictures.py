@@ -4,8 +4,6 @@ The values are read back from the SVG, as a reader would: from the positions of 
 the tests do not depend on the version of Matplotlib.
 """
 
-from __future__ import annotations
-
 import csv
 from pathlib import Path
 from xml.etree import ElementTree

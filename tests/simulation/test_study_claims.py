@@ -5,8 +5,6 @@ claims (C-J-F1 and so on, see `CLAIMS`) compare the control information of Jang'
 bytes and in units (entries). A row holds the measurements of one simulation.
 """
 
-from __future__ import annotations
-
 import csv
 from pathlib import Path
 from typing import Any

@@ -4,8 +4,6 @@ A point is one simulation of a study, and the base group has the points of the p
 study is incomplete.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

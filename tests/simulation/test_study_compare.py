@@ -6,8 +6,6 @@ Exit code 12 means an early delivery, 11 a missing one, 3 an incomplete comparis
 expected output.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 from pathlib import Path

@@ -1,8 +1,6 @@
 """Tests of running the points of a study (one simulation each) on Spark. Results equal those of a sequential run, each
 point is written atomically, and a resumed study runs only the missing points."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 import subprocess

@@ -6,8 +6,6 @@ which a wait counts as needless. The algorithm SA sends extra messages (signals)
 the threshold K. A form of PRS is a combination of interpretations of its ambiguous steps.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 from hypothesis import HealthCheck, given, settings

@@ -5,8 +5,6 @@ A point is one simulation of a study, and the base is the set of points of the p
 synthetic measurements that satisfy every claim of Jang et al.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -5,8 +5,6 @@ A wait is needless, or false, if the required order would have allowed the deliv
 dependencies that the application declares.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -4,8 +4,6 @@ Each process first receives `warmup` copies, and then the `measured` ones. In a 
 `number` are indexed by message; `message`, `dest` and `arrived` by copy.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -4,8 +4,6 @@ packed Python environment. The results must equal those of one process.
 test_hosts.py has a study and audits with plain folders, and test_audit_on_spark.py an audit that writes into one.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import socket

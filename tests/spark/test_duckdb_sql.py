@@ -1,8 +1,6 @@
 """Tests of the SQL subset that runs on DuckDB, without starting Spark. The oracle is the stored results that Spark gave
 in version 0.1. Every query outside the subset must fall back to Spark."""
 
-from __future__ import annotations
-
 import json
 import random
 import shutil

@@ -5,8 +5,6 @@ and damaged folders. The driver itself expands small levels; `max_driver_states`
 workers. In the table of states, "high" and "low" are the halves of the fingerprint, and "ways" counts transitions.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 from contextlib import nullcontext

@@ -1,7 +1,5 @@
 """Tests that `precede explore` gives a one-line error on a standalone Spark cluster that is misconfigured."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 import subprocess

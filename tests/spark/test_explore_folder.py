@@ -5,8 +5,6 @@ An exploration is a breadth-first search that stores each level of states, with 
 graded if every transition leads to the next level.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """Tests that an exploration on Spark gives the in-memory engine's result after its driver or a worker is killed."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import time

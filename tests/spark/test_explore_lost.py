@@ -5,8 +5,6 @@ A level is the set of states at one depth of the breadth-first search. It is com
 written. The driver itself expands small levels; `max_driver_states` sets that size.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 from contextlib import nullcontext

@@ -5,8 +5,6 @@ The table `states` has the global states, `locals` the states of single processe
 of the search.
 """
 
-from __future__ import annotations
-
 import random
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

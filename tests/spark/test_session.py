@@ -1,8 +1,6 @@
 """Tests of the Spark session: it prints nothing, stops its Java process, and gives a one-line error if it cannot
 start."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

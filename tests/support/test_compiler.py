@@ -1,7 +1,5 @@
 """Tests of the compiler of kernels: control flow against Python, and the rules for numbers against Numba."""
 
-from __future__ import annotations
-
 import runpy
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Differential test of the compiler of kernels: random programs must compute what Python does."""
 
-from __future__ import annotations
-
 import random
 import re
 from itertools import count

@@ -1,7 +1,5 @@
 """Tests of the first run, which compiles its kernels, and of the cache that later runs read."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import json

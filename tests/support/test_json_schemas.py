@@ -3,8 +3,6 @@
 `test_formats.py` validates one ordinary output of each command; `pytest --validate-json` validates all that tests make.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Every kernel of the project has type annotations, and takes its tables as named tuples instead of one by one."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from pathlib import Path

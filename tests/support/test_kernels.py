@@ -1,7 +1,5 @@
 """Tests of kernels, the functions that are compiled to native code: argument types, results, and the disk cache."""
 
-from __future__ import annotations
-
 import gc
 import math
 import warnings

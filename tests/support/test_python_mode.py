@@ -1,7 +1,5 @@
 """Tests of PRECEDE_KERNELS=python: kernels that run as plain Python answer exactly as their native code does."""
 
-from __future__ import annotations
-
 import sys
 from itertools import product
 from pathlib import Path

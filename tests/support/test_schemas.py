@@ -1,7 +1,5 @@
 """Tests of the frozen JSON schemas: removing a field requires a new version of its format."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from types import SimpleNamespace
 from typing import NotRequired

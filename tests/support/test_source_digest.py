@@ -1,7 +1,5 @@
 """Tests of the digest under which a kernel is cached: it changes with everything that the native code depends on."""
 
-from __future__ import annotations
-
 import runpy
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of the order of phases in the pool of threads, and of what happens after an error."""
 
-from __future__ import annotations
-
 import threading
 from contextlib import closing
 from functools import partial

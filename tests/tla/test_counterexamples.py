@@ -3,8 +3,6 @@
 One case runs by default, a sample of the rest with `pytest -m sweep`.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -3,8 +3,6 @@
 An empty list of properties means those that the model claims.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -7,8 +7,6 @@ the sets of states are compared too, and a sample of the other runs. It takes mi
 papers, so it gets two here. `precede tlc --all` does all runs as they are.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from importlib import resources
 from pathlib import Path

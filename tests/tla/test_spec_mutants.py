@@ -3,8 +3,6 @@
 test_manifest.py shows that the unedited specifications agree with the models at the same bound.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

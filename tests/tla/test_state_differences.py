@@ -3,8 +3,6 @@
 The model is `rst`, whose variable DELIV counts the deliveries from each sender. 1.1 is the first message of process 1.
 """
 
-from __future__ import annotations
-
 import json
 
 import pytest

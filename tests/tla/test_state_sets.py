@@ -3,8 +3,6 @@
 test_manifest.py does so for every specification at a smaller bound. "Ours" is the engine's side.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

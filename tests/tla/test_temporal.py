@@ -5,8 +5,6 @@ the first violates causal order, and the second deadlocks on self-addressed mess
 differ only by a renaming of processes.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -4,8 +4,6 @@ That step's number is the result's `refused`. 3.1 is the first message of proces
 readings: interpretations of a paper's ambiguous steps.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 

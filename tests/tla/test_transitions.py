@@ -3,8 +3,6 @@
 "Ours" is the Python side.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A cross-check names each field that only one side has, first, and does not say that the two agree."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

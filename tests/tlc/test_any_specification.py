@@ -1,7 +1,5 @@
 """Tests of `precede tlc FILE.tla`. The sweeps use the selected TLC, so TLA2TOOLS_JAR runs them with a current one."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

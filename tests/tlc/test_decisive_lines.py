@@ -3,8 +3,6 @@
 The expected lines are read off the modules in tests/cases/tla/reasons. TLA2TOOLS_JAR runs this with a current TLC.
 """
 
-from __future__ import annotations
-
 import pytest
 
 import precede

@@ -1,7 +1,5 @@
 """`precede tlc --drop-in` beside plain TLC: the same output, exit code and files. TLA2TOOLS_JAR chooses the TLC."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

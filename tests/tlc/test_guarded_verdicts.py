@@ -3,8 +3,6 @@
 The sweeps use the selected TLC, so TLA2TOOLS_JAR runs them with a current one.
 """
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 The rules are tested on one module under many configurations, so that its syntax tree is exported only once.
 """
 
-from __future__ import annotations
-
 from importlib.util import find_spec
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`precede tlc` says why an invariant is false. The expected values are read off the specifications and their runs."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

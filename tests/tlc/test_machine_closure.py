@@ -1,7 +1,5 @@
 """A liveness property that holds costs a second search only if no fair behaviour is known to exist."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

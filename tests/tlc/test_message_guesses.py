@@ -1,7 +1,5 @@
 """What the diagram of a TLA+ run claims from the states alone, and what it says instead of a doubtful arrow."""
 
-from __future__ import annotations
-
 import json
 import random
 from dataclasses import replace

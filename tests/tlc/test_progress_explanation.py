@@ -1,7 +1,5 @@
 """`precede tlc` says why a run is a deadlock or violates liveness. Expected lines are read off the modules."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import dropwhile, takewhile
 

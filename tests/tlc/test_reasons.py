@@ -1,7 +1,5 @@
 """The short reason for a violation, and the places in a PlusCal algorithm. Expected lines are read off the modules."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from dataclasses import replace

@@ -3,8 +3,6 @@
 The tests with TLC need a current one: name it in TLA2TOOLS_JAR, with CommunityModules-deps.jar beside it.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """A counterexample of TLC points only at what matters. The expected values are read off tests/cases/tla/pointed."""
 
-from __future__ import annotations
-
 import pytest
 
 import precede

@@ -1,7 +1,5 @@
 """A reason is short, cites the right step, and ends. Expected lines are read off tests/cases/tla/ends."""
 
-from __future__ import annotations
-
 import shutil
 import time
 from dataclasses import replace

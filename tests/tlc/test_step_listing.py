@@ -1,7 +1,5 @@
 """`precede trace show --step` for a TLA+ trace, and what a reason says of steps. Lines are read off the modules."""
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import replace
 from importlib.util import find_spec

@@ -3,8 +3,6 @@
 The expected events are read off the specifications in tests/cases/tla. TLA2TOOLS_JAR runs this with a current TLC.
 """
 
-from __future__ import annotations
-
 import pytest
 
 import precede

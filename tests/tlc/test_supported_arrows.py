@@ -1,7 +1,5 @@
 """A diagram has an arrow only where the run shows a transfer: logs have none, and a relay has its own line."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -4,8 +4,6 @@ TLC would silently check a different problem.
 In TLA+, it is a constant `J_1` whose allowed letters an ASSUME lists.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.cli import run

@@ -1,7 +1,5 @@
 """Tests of the runs of arbitrary specifications: import, file, changes, messages and commands. None needs Java."""
 
-from __future__ import annotations
-
 import json
 import random
 from pathlib import Path

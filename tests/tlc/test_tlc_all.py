@@ -5,8 +5,6 @@ The command runs the entries of the manifest, tla/manifest.toml, which lists TLC
 code 3 means incomplete, and 1 a disagreement.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """`precede tlc` takes the command line of TLC. The oracle is TLC itself, started by hand."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ A dump is the file in which TLC lists its reachable states; "our" states are pre
 events. A check is vacuous if its runs exercise no property. `rst`, `ks` and `jang` are built-in algorithms.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

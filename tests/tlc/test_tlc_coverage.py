@@ -4,8 +4,6 @@ A line of the report names a definition and its source location, and ends with "
 parentheses locate one disjunct of the definition: its first line and column, then its last line and column.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.tlc.common import coverage

@@ -5,8 +5,6 @@ and then runs the shell commands. Exit codes: 3 incomplete, 11 deadlock, 12 safe
 that ends in a loop).
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

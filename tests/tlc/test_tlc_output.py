@@ -3,8 +3,6 @@
 In that mode, TLC prints numbered messages. The tests write each as (message code, severity, text).
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.tlc.common.output import TlcOutput

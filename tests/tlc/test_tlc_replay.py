@@ -3,8 +3,6 @@
 The traces are the states of random runs, mapped to TLA+ values; the schedule must reproduce them.
 """
 
-from __future__ import annotations
-
 import random
 
 import pytest

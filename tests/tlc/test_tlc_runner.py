@@ -5,8 +5,6 @@ and the right exit code.
 is (message code, severity, text).
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -5,8 +5,6 @@ The states are those of the algorithm RST: SENT is a process's matrix of message
 from each sender. In TLC's notation, `(a :> x @@ b :> y)` is a function, and p1, p2, p3 are the processes.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core import tla_specs

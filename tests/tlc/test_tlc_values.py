@@ -1,8 +1,6 @@
 """Tests of parsing and printing TLA+ values in TLC's notation, with a round trip on values that Hypothesis
 generates."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """A specification writes its files once, and where plain TLC would write them."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Audit one execution in partitions. The steps are those of `order.execution_analysis`, which explains them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from functools import partial

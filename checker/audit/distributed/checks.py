@@ -5,8 +5,6 @@ the messages that were sent in slice i (their home partition), and then the `wit
 Without --key, all messages go there. The other n partitions get whole keys, by their hashes, and need nothing more.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import partial

@@ -6,8 +6,6 @@ lines. If instead the texts of all lines name their messages, those ids are used
 rules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

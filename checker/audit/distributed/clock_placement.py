@@ -5,8 +5,6 @@ partition. That sum is a logical time, so a clock receipt usually has the same h
 the lines. `matching.clock_events` defines a host and an event's `own` value.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from functools import partial

@@ -13,8 +13,6 @@ This is exact by induction over the questions: all tasks reach the first one ali
 used that, they also reach the second one alike.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections import Counter

@@ -7,8 +7,6 @@ task. So the cluster moves few large values, and tasks work on whole columns. `o
 A lost task is run again, so a function must give the same blocks each time, and have no other effect.
 """
 
-from __future__ import annotations
-
 import json
 from abc import ABC, abstractmethod
 from collections import Counter, defaultdict

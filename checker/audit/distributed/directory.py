@@ -5,8 +5,6 @@ or whether the log has consumer groups. With these rows, they find the same in e
 give each process the same number.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial

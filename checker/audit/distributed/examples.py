@@ -4,8 +4,6 @@ These are the early message, the overtaken one, and a shortest causal chain betw
 finds the chains of all examples at once, with one pass over the slices for each message of a chain.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import NamedTuple

@@ -5,8 +5,6 @@ Each task runs `check_partition`. Its report to the driver has counts and a few 
 adds up the counts, and cuts each list to its first entries in the order of the log, that is by their log rank.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple

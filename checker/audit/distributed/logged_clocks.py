@@ -11,8 +11,6 @@ news is checked against the clock of the event that it names.
 So the clocks are shuffled once. For a log without message ids, `clock_messages` then builds the execution.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field

@@ -10,8 +10,6 @@ are numbers, and a message is the log rank of its first event. The results are:
   message.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass

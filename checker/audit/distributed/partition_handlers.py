@@ -10,8 +10,6 @@ overrides one step for one of them:
 3. Some decisions need the findings of all partitions, which are exchanged through `scope` (see `consensus`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from copy import copy as shallow_copy
 from dataclasses import replace

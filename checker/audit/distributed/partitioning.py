@@ -1,7 +1,5 @@
 """Divide rows among partitions: by a hash, so that equal values meet, or by ranges, so that they end up sorted."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import pairwise

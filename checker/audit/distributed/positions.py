@@ -5,8 +5,6 @@ quickest if few messages lead from one slice into another. So if the ranges of t
 one file for each process, the slices are chosen by the timestamps. These are never trusted for more than that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 from itertools import pairwise

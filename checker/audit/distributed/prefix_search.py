@@ -10,8 +10,6 @@ Entries and queries are sorted together into ranges. Only one chain goes on from
 passes on no more than the answer to a query at the end of each range.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property, partial
 from typing import NamedTuple

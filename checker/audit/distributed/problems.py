@@ -1,7 +1,5 @@
 """Carry the problems and notes of partitions to the driver, and merge them in the order of the log."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 An *identity* is a combination of the columns that name a process.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import numpy as np

@@ -3,8 +3,6 @@
 The order is that of the table in one process: by lines, by the times of spans, or with --order by times.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import cached_property, partial, reduce

@@ -5,8 +5,6 @@ Within a slice, its task runs them. It also passes on its first and last step of
 for that process applies the same tests to these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import partial

@@ -5,8 +5,6 @@ crown. If no slice has one, each message becomes a rendezvous: before it is sent
 that it is ready. The execution has a crown exactly if that creates a causal cycle, which `vector_clocks` detects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

@@ -9,8 +9,6 @@ The slices of spans are periods of time, and each step goes to the slice in whic
 the requests that lie within it. The few that *cross* from one slice into another get theirs from the driver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import partial
 from itertools import pairwise

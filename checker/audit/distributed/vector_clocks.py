@@ -20,8 +20,6 @@ The streams, with their columns. `prepare_flow` makes the first four, and each r
 - "clocks": the result; see `Clocks`.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterator
 from functools import partial

@@ -12,8 +12,6 @@ categories. For the number of ordered pairs, the last witness of a prefix gets a
 of its category it stands for. Chains and categories are named by hashes of 63 bits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import reduce
 from itertools import cycle

@@ -11,8 +11,6 @@ The module `window` is no substitute for this monitor: with a full window of the
 to several seconds late, and once the window has moved it cannot count the pairs that it has compared.
 """
 
-from __future__ import annotations
-
 from array import array
 from bisect import bisect_right
 from collections import OrderedDict, deque

@@ -4,8 +4,6 @@ A log may record receipts, deliveries or both, which is not known in advance. So
 kind. Receipts are checked until the log's first delivery, and only deliveries from then on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 import pyarrow as pa

@@ -1,7 +1,5 @@
 """Try the other readings of a growing log (--follow) on its latest events, as an audit of the whole log would."""
 
-from __future__ import annotations
-
 import pyarrow as pa
 import pyarrow.compute as pc
 

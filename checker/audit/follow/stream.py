@@ -9,8 +9,6 @@ The format is detected from the first lines. The events are then checked in one 
 Both remember only about the last `window` messages, so the memory is bounded.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import re

@@ -8,8 +8,6 @@ in a line are counted only once enough later lines have come. Such a line is a *
 at once, and *withdrawn* if it is gone when its line is settled.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping

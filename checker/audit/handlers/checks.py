@@ -7,8 +7,6 @@
   turns the answer into `Pairs`.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from ..arrays import read_numbers

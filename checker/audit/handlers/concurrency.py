@@ -18,8 +18,6 @@ turns the sorted steps into the new flow. Spark calls the two for each range of 
 exact integers, ticks (see `audit.tables`).
 """
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 import numpy as np

@@ -8,8 +8,6 @@ and --key compares deliveries across them. If both handle every message, they ar
 each is a consumer.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from typing import NamedTuple

@@ -4,8 +4,6 @@ A finding is two deliveries that are not in order. Its kind is "early" (one over
 handlers of one key overlap) or "undecided" (the times do not tell).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

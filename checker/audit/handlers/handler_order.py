@@ -1,7 +1,5 @@
 """The input and the result of the checks of order: `Handlers` has a run's attempts, and `OrderCheck` the findings."""
 
-from __future__ import annotations
-
 from copy import copy as shallow_copy
 from dataclasses import dataclass, field
 from functools import cached_property

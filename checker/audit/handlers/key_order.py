@@ -5,8 +5,6 @@ Example: "create" and then "cancel" are sent for the key 17, to a consumer with 
 explain the gap, the pair is undecided.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from ..arrays import find_firsts, starts_run

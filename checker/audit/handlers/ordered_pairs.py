@@ -9,8 +9,6 @@ a is the *predecessor* of c. If `value` is the position of each delivery, `Order
 predecessor that is delivered last, and the caller reports c as early if that position is greater than its own.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import NamedTuple, Protocol
 

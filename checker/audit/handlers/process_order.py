@@ -1,7 +1,5 @@
 """Check the order of handlers without --key: each process must be in causal order as a whole."""
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow.compute as pc
 

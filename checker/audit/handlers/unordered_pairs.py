@@ -8,8 +8,6 @@ violates nothing that the log can prove. Such pairs are counted, and the audit i
 Time is O(n log n) for n deliveries, however many of them share a key.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from ..execution import Array

@@ -4,8 +4,6 @@ The rules need nothing else, except the list of hosts. So they apply alike to a 
 the `Inference`s of the parts add up. `clock_events` defines a host, and an event's `own` value and its news.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field

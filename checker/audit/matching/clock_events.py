@@ -5,8 +5,6 @@ execution. *Clock order* sorts events by host, own value and rank. An event's *n
 grew since the previous event of its host. The entry {q: k} *names* the first event of q with the own value k.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace

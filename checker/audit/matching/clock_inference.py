@@ -11,8 +11,6 @@ the last tick was received; and anything before the start of the log or in missi
 `distributed.logged_clocks` applies the same functions to partitions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence, Set
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 The choice needs only a `Growth` for each host, and those of consecutive parts of a log can be joined.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence

@@ -8,8 +8,6 @@ one multicast logged line by line.
 any event at the receiving end.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from dataclasses import replace

@@ -6,8 +6,6 @@ arrivals, these count as its deliveries. `e` is an event, `m` a message, `c` a c
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import numpy as np

@@ -7,8 +7,6 @@ local events (`OTHER`). In the second case, that delivery has failed.
 For OpenTelemetry's spans, `readers.span_messages` does this job.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

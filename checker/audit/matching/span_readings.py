@@ -13,8 +13,6 @@ The readers leave the alternatives in columns of `tables.EVENTS`, which are null
 - `is_presumed`: the handler counts as `failed` only because its message came again.
 """
 
-from __future__ import annotations
-
 import pyarrow as pa
 import pyarrow.compute as pc
 

@@ -5,8 +5,6 @@ outlines each split, and the driver derives the *surroundings* of each from all 
 below their clocks, the hosts, and the run of each event.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterable, Sequence

@@ -8,8 +8,6 @@ The memory is estimated from the sizes and first lines of the logs. The factors 
 peaks that were measured on generated logs, rounded up. The others are cautious guesses.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -7,8 +7,6 @@ steps, in which LZ4 finds few repetitions. So each 64-bit word of Arrow's IPC fo
 from the one before. That halves the result.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager

@@ -5,8 +5,6 @@ Small executions go whole to tasks, which run the code of a local audit. A large
 of `tables.PARTS` for each, in batches that it can store.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial

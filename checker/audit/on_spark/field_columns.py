@@ -5,8 +5,6 @@ audit must give the same result with either. So each row also says whether it is
 values from it. If one row is not, the caller falls back on precede's readers.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

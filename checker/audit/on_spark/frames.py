@@ -4,8 +4,6 @@ They cache results, convert Arrow's types to Spark's, run Python functions on Ar
 small results. All of them work over Spark Connect too, which offers no SparkContext and so no RDDs.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import math

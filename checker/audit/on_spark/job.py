@@ -1,7 +1,5 @@
 """Run an audit on Spark: open the session, run the steps, and explain a failure in one line."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress

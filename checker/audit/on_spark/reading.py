@@ -5,8 +5,6 @@
 - Standard input is parsed by the driver, which alone has a copy of it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace

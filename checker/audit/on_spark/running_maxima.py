@@ -8,8 +8,6 @@ Example: the values 3, 7 | 5, 9 | 8 in three slices get the maxima none, 3 | non
 slices contribute none | 7 | 9, which makes none, 3 | 7, 7 | 9.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import pyarrow as pa

@@ -11,8 +11,6 @@ Example: a billion rows of two consumers and eight partitions have 16 combinatio
 This works only if there are only plain rows (see `field_columns`).
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ The executors run the selection of a local audit on each batch of events. That s
 `sequence_columns`, which needs no Python.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

@@ -9,8 +9,6 @@ A longer log makes more tasks and not larger ones, even if all its records have 
   execution splits the partitions of the left side that a frequent value makes large.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress

@@ -5,8 +5,6 @@ neither, so this module adds the columns `FILE` and `LINE`. They also skip or de
 only UTF-8. `choose_readable` picks the logs for which that makes no difference; the others are read through `splits`.
 """
 
-from __future__ import annotations
-
 import gzip
 import re
 from collections.abc import Sequence

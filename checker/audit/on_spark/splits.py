@@ -4,8 +4,6 @@ This serves wherever Spark's own readers do not: they skip, expand or decompress
 only UTF-8, reject some Parquet types, and reach an object store only with its Java libraries.
 """
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Iterable, Iterator

@@ -8,8 +8,6 @@ at which `ReadStats` looks. The statistics of a single event, multiplied by the 
 group.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """The `Analysis` of one execution, and how problems get into it. `execution_analysis` explains the terms."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -7,8 +7,6 @@ and the chain (b) shows that a precedes c.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -14,8 +14,6 @@ deliveries form one instant, and undelivered messages are ignored.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -10,8 +10,6 @@ its past. Messages carry the vector, and deliveries merge it, as with vector clo
 Kernels cannot allocate, so the vectors in transit live in the cells of a pool.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -10,8 +10,6 @@ executions, and its `check` gives "incomplete" with the advice in `CAUSES`.
 To find the cause, the pairs are counted again with fewer restrictions, until some appear.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import NamedTuple
 

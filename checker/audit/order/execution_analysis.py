@@ -18,8 +18,6 @@ at each destination.
 Whatever leaves the answer open is reported as a problem, with a code from `PROBLEM_CODES`.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc

@@ -4,8 +4,6 @@ A message may be delivered in several attempts, of which one is *chosen* to coun
 does not decide becomes a problem, which makes the audit incomplete.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -7,8 +7,6 @@ then a seems to precede b, although it may not. Such a *mixed* process is a prob
 In the table of events, only spans have a `sequence`.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from ..arrays import find_firsts, is_valid

@@ -4,8 +4,6 @@ A send names the latest event of its process on which it depends, and so follows
 order is a part of causal order, so only the deliveries that are early in causal order need a second look.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Mapping
 

@@ -5,8 +5,6 @@ nearby ones, become a `Trace` with the log's names, and `render` draws that. An 
 `order.events`, an order that respects causality.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

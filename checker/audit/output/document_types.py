@@ -1,7 +1,5 @@
 """The Python types of the audit document on one execution. `support.formats.audit` describes each of its fields."""
 
-from __future__ import annotations
-
 from typing import Any, TypedDict
 
 Json = dict[str, Any]

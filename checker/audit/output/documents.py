@@ -5,8 +5,6 @@ execution's entry in the output of `precede audit --json`, from which the text r
 the tables that --out stores.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import isfinite
 from typing import Any, NamedTuple

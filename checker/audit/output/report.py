@@ -4,8 +4,6 @@ The text has a *headline* with the verdict, a diagram of one violation, a table 
 and how the logs were read.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any

@@ -3,8 +3,6 @@
 As ShiViz requires, the first line is the regular expression that parses the log, and the second the delimiter (empty).
 """
 
-from __future__ import annotations
-
 import json
 import re
 

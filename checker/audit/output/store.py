@@ -12,8 +12,6 @@ Parts of another origin, and those of a finished audit with the user's model, ar
 folder of its own, and replaces the earlier one at its end.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

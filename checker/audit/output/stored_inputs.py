@@ -1,7 +1,5 @@
 """Compare the inputs of an audit (`runner.describe_inputs`) with those that its output folder has stored."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from precede.checker.core.trace.values import printable

@@ -3,8 +3,6 @@
 `clock_parser.parse_clock` defines what a clock is. A kernel reads `{"a": 1}`, `map[a:1]` and `[1, 0]` faster.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import count as count_up
 from typing import NamedTuple

@@ -13,8 +13,6 @@ the word before the clock names an entry that grows by one from line to line, an
 the whole log with the best one.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

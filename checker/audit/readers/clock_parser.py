@@ -1,7 +1,5 @@
 """Parse vector clocks as JSON, Python, Java and Go print them. None of the regular expressions backtracks."""
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

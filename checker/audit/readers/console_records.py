@@ -4,8 +4,6 @@ Each form gives the fields of a Kafka record, as far as the line has them: `topi
 with its `timestampType`, `key` and `value`. The fields of a key or value in JSON are added as "value.inner".
 """
 
-from __future__ import annotations
-
 import re
 
 from .fields import Record

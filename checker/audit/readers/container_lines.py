@@ -5,8 +5,6 @@ json-file driver writes `{"log": TEXT, "stream": STREAM, ...}`, and only the las
 parts of stdout and stderr may alternate.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Convert one column of a log, of any Arrow type, to the strings, times, lists or kinds that `EVENTS` holds."""
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

@@ -6,8 +6,6 @@ A table is recognised by a header with names that the audit knows, such as `proc
 remarks, repeated headers, or records inside cells. So it gets only the *regular* blocks of lines, which have none.
 """
 
-from __future__ import annotations
-
 import csv
 import re
 from collections import defaultdict

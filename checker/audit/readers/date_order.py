@@ -4,8 +4,6 @@ One file, or one block of it, often has a single day, which shows nothing. So th
 notation are read ahead of the audit, until one of them fits only one order.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

@@ -5,8 +5,6 @@ parsed on trial in each line format. The format with the most events wins, and a
 different lines is an error.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Decode a log into lines, however it was saved: compressed, with a byte-order mark, with any line ends."""
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Iterable, Iterator

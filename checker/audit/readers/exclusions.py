@@ -1,7 +1,5 @@
 """Offer commands for the files and lines that were not read: first to read them if possible, then to exclude them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress

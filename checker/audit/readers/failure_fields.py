@@ -5,8 +5,6 @@ There are three sorts: a status (`outcome=failure`, `success=false`), an error t
 Serilog, pino, syslog and Python's `logging`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from enum import IntEnum

@@ -5,8 +5,6 @@ name only makes a field a candidate. Where several fit, the values decide: the k
 message id should occur in both sends and receipts. --field overrides the choice.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace

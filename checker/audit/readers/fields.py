@@ -10,8 +10,6 @@ Beside those of `FIELD_NAMES`, an audit with --sequence has these meanings:
 - `content` is surely a part of the message, while `details` may be the message's or the consumer's own.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Mapping, Sequence

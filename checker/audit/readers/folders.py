@@ -5,8 +5,6 @@ lies in a folder `name=value`, which gives all its rows that field. The same rul
 named, since a shell's pattern may have done that.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections import Counter

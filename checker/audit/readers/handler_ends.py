@@ -14,8 +14,6 @@ The input is the table of drafts. Three extents hide the end of the work:
 - HANDLER_OR_BUFFER: either the work, or a callback that only puts the message into a buffer.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -6,8 +6,6 @@ the span's `scope`. Spans of other origins, and those of exporters that drop the
 parent and their children. Times are in nanoseconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from enum import IntEnum, auto
 from typing import NamedTuple

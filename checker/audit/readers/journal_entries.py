@@ -4,8 +4,6 @@ By the Journal JSON Format, a field is a string; an array of bytes, if it is not
 large; or an array of such values, if the entry has the field several times. The application's line is in `MESSAGE`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

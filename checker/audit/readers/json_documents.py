@@ -3,8 +3,6 @@
 Such files come from pretty-printers, and from the query APIs of CloudWatch, Loki and Kinesis.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ failed attempt. So `LateFields` reads on, collects the log records with somethin
 and adds to the old one the fields that tell of failures or tell messages apart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 The expressions use possessive quantifiers (`*+`, `++`), so that no line makes them backtrack.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator

@@ -8,8 +8,6 @@ writes an `id`, an `action` or a `balance`. So the audit checks whether its answ
 All of this is guessed from the names of the fields, and from `values[name][row]`, their values in the first records.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping, Sequence
 from itertools import pairwise

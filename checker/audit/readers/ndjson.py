@@ -4,8 +4,6 @@ This is the commonest format, so it has a fast path: Arrow parses whole blocks o
 audit needs. A block that Arrow rejects is parsed line by line in Python, so only the broken lines are lost.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from typing import Any

@@ -1,7 +1,5 @@
 """Spell vector clocks that Arrow has read as lists, maps or structs, without a Python object for each row."""
 
-from __future__ import annotations
-
 import json
 
 import numpy as np

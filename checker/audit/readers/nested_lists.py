@@ -11,8 +11,6 @@ Lists are opened only for a field that no sampled record has outside them, so th
 After that choice each line is converted on its own, and so alike in one process, on Spark and with --follow.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import lru_cache

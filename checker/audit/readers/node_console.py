@@ -4,8 +4,6 @@ It writes each as an object in Node's notation, such as `{ traceId: 'ab12', id: 
 the application's own output. So each block from a line "{" to a line "}" is cut out, and rewritten to JSON.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator

@@ -3,8 +3,6 @@
 Row numbers stand for lines. A DataFrame is audited by way of a temporary Parquet file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path

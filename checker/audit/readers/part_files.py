@@ -1,7 +1,5 @@
 """Read the part files of a table as one log: with one field layout, and at little cost for each file."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence

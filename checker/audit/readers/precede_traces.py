@@ -4,8 +4,6 @@ One step may send a message, receive one, and deliver several, and so becomes se
 message without delivering it counts as an arrival if another step delivers it there, and otherwise as a local event.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import NamedTuple

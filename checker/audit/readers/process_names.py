@@ -4,8 +4,6 @@ The *path names* of a file are its own name up to the first dot, and then the na
 folders that all files share.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence

@@ -6,8 +6,6 @@ The same counts show which files have only one process. Normally each file is an
 b.log of the processes a and b are joined into one.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

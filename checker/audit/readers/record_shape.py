@@ -10,8 +10,6 @@ a message id. A number under another name counts as one in each of these cases:
 A line like one before the first record is a banner, to which only the second case applies.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence

@@ -9,8 +9,6 @@ Kinds are compared as numbers. Below OTHER (a local event) are the lines that ar
 look like one. Above it are SEND, DELIVER, RECEIVE, and UNCLEAR for an event with a message id but no known verb.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Sequence
 from functools import reduce

@@ -3,8 +3,6 @@
 The child reads a JSON request from standard input, and prints one JSON list per match.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """Undo what rotation does to a log: a file beside its compressed twin, and a line cut across two files."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence

@@ -5,8 +5,6 @@ Log4j 2. So the times of each file's first events decide, and names only break t
 again at midnight, so they order no files. Files that share no process keep their places.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Container, Sequence

@@ -6,8 +6,6 @@ by it would then hide a fault. So without --order, the result must agree with th
 file keeps the order of its lines, and the times only interleave the files.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ Other styles, such as syslog's or the passive voice, are first rewritten to this
 becomes the log record {"process": "P1", "kind": "sends", "message": "m1", "destinations": "P2"}.
 """
 
-from __future__ import annotations
-
 import re
 
 from ..tables import SEND

@@ -7,8 +7,6 @@ Most tests look at the last part of a name, in lower case and without punctuatio
 pseudo-field that the readers add. Several functions return a list with one name or none, as a field layout stores it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any

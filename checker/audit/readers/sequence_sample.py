@@ -1,7 +1,5 @@
 """Infer the meanings of fields for --sequence: whose record it is, where its position counts, and how it ended."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import replace

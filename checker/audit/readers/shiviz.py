@@ -5,8 +5,6 @@ For example, `(?<host>\w+) (?<kind>\w+) (?<message>\w+)` turns the line "a send 
 are translated from JavaScript's syntax to Python's. Those of ShiViz's public example logs are built in.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 

@@ -7,8 +7,6 @@ Each file is normally an execution, and so are the part files of a table togethe
 another file, so `read_spans` converts all files of spans together, ahead of the other logs.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 import sys

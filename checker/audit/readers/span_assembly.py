@@ -9,8 +9,6 @@ A *draft* is a provisional event. Its exact times (`TICKS`) become ranks among a
 A *subscription* is a service or process together with a topic.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 A span's *operation* is one of: create a message, send it, receive it, process it, or settle (acknowledge) it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

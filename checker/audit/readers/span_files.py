@@ -5,8 +5,6 @@ recognises the container, and leaves each value to `span_formats` or `span_rows`
 Spark can parse the parts of a file apart.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import re

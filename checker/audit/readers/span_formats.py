@@ -4,8 +4,6 @@ OTLP is OpenTelemetry's own format. A span's *resource* describes the process th
 power of two, so that a nonsensical one stays a bounded, non-negative integer.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode, urlsafe_b64decode
 from collections import ChainMap

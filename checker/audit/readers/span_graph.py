@@ -3,8 +3,6 @@
 Where a method takes `holders`, these are the attributes of some spans and links, which it searches in that order.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 

@@ -8,8 +8,6 @@ With --sequence, sends are not needed. Each span in which a consumer fetches or 
 position among its attributes, becomes one event. The span of a batch gives one for each of its links.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 import numpy as np

@@ -12,8 +12,6 @@ A consumer span that has a message but no match becomes a `SpanProblem`, since i
 `span_relations` must list every pair of spans that a rule here may relate.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ A trace is *ordinary* if none of the special rules applies: each send has one me
 span links or as its parent, and all other spans are local work or calls. `find_special_spans` errs on the safe side.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -4,8 +4,6 @@ This is several times as fast as `span_formats`, but reads only what collectors 
 text it gives up, and leaves the text and the explanation of its errors to that module.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Any

@@ -5,8 +5,6 @@ that tasks can exchange them cheaply. Each span has an *address*, a number that 
 line. Tables are sorted by it, and -1 stands for no span.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -8,8 +8,6 @@ consumer span may find a message. A span is *adopted* if it may stand for a send
 messages are to be found; the others are there only to be referred to.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 
 import numpy as np

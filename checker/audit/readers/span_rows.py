@@ -5,8 +5,6 @@ A row comes from JSON, CSV, Parquet or a DataFrame. The case and punctuation of 
 Times are taken modulo 2**63, so that a nonsensical one still fits into a column.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import re

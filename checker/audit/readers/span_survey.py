@@ -7,8 +7,6 @@
 A survey does not grow with the number of spans, and surveys of parts can be merged, so Spark makes them in parallel.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ A table has the columns of `SPANS`, and one of strings for each attribute that a
 `ATTRIBUTE_PREFIX`. Real spans are mostly attributes that no rule reads, and those are dropped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache, reduce
 from typing import Any

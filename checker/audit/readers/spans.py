@@ -9,8 +9,6 @@ These are the general rules. `span_ordinary` is a faster way to the same drafts 
 `distributed.spans.dependencies` lists how far the rules look from a span. A new rule must be reflected in both.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable
 from typing import Any

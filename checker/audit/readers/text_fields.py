@@ -7,8 +7,6 @@ The scanner blanks one thing after another: the logger's prefix, JSON objects, t
 punctuation may stand between the name and the value. What remains is prose, which `text_templates` takes.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

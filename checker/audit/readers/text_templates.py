@@ -5,8 +5,6 @@ that all these readings give (see `sequences.rules`). Readings are excluded by t
 what the first lines of the log show. No other word is taken for harmless.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Parse the time formats of logs and spreadsheets. A number keeps its unit; dates and times of day become seconds."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ Such a folder also has files that were replaced, or never committed. precede int
 recognises the plain case in which a log has added exactly the files that are there, and has done nothing else.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections import Counter, defaultdict

@@ -5,8 +5,6 @@ event that does none of these. A compound such as "MessageSent" has the kind of 
 as in "send_failed". The user adds words with --send, --receive, --deliver and --other.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field

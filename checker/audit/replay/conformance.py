@@ -6,8 +6,6 @@ never delivers it. The replay stops at the first deviation, and ignores messages
 precede's own runtime come with all steps of the model, and `step_replay` replays those.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Mapping, Sequence
 from functools import cache

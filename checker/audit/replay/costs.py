@@ -9,8 +9,6 @@ for their kernels from the simulation studies, which are cross-checked against t
 never delivers arrive last, and do not count as held.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """The verdicts with which the replay of a log through a model can end."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 FOLLOWS, UNDECIDED = "follows", "not judged"

@@ -1,7 +1,5 @@
 """Find sets whose order differs between Python processes. A loop over one cannot be repeated exactly in a replay."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
 from gc import get_referents

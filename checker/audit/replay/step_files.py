@@ -4,8 +4,6 @@ Each lies beside the log of its node. Like a log it may come from anyone, so eve
 of the members the model starts afresh, in a new epoch, whose steps follow another header in the same file.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import closing, suppress

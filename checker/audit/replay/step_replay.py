@@ -8,8 +8,6 @@ Processes have the model's numbers. A record looks like `{"step": "receive", "fr
 ["2.5"]}`, where packets are numbered on each link, and "2.5" is the fifth message of process 2.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing

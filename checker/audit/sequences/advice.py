@@ -5,8 +5,6 @@ unknown name. A `Sample` shows which other options are worth a try. If they are 
 the whole log, and a violation that they undo makes the audit incomplete. Otherwise the report only adds their command.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress

@@ -3,8 +3,6 @@
 Positions may have several parts or any length, so they are replaced by their ranks, their indices in sorted order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial

@@ -8,8 +8,6 @@ A reading joins some of them, and may drop the others.
 - No reading has a gap if no extent has one, and every two touch. Two workers that have 1, 3 and 2, 4 each have one.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple

@@ -5,8 +5,6 @@ readers guess from fields such as `error` and `event_id` which it is. `outcome` 
 to explain its verdict and to decide whether a guess leaves it open.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

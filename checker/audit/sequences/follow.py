@@ -3,8 +3,6 @@
 Such a log cannot be read again under another interpretation of its fields, so several monitors run side by side.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from itertools import chain

@@ -4,8 +4,6 @@ One counter that runs backwards would hold if a field happens to be called `sour
 without each such field. That reading is dropped if the groups evidently have counters of their own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 

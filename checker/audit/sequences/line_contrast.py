@@ -1,7 +1,5 @@
 """List the templates of a text whose audit with --sequence is incomplete, with a command for each likely choice."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any

@@ -4,8 +4,6 @@ If a.log names the partition and b.log does not, their records fall into differe
 between the files would pass unseen. The functions here make such an audit incomplete instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

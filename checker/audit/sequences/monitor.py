@@ -4,8 +4,6 @@ A `SequenceMonitor` gives the same counts as `query` does for a whole log, but r
 groups and messages.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter, OrderedDict, deque
 from collections.abc import Callable, Iterator

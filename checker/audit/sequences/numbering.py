@@ -5,8 +5,6 @@ plain `seq` beside a `subject` may as well count for each subject. Only names de
 --follow knows at the first line what an audit of the whole log knows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from precede.checker.support.errors import UsageError

@@ -8,8 +8,6 @@ interpretation. `SequenceOutcome` holds all these counts. It calls a finding a v
 guess, and otherwise gives a reason why the audit is incomplete.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

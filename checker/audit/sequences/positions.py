@@ -4,8 +4,6 @@ Each becomes a tuple of integers that compares in the same order: "17" gives (17
 (1700000000000, 3). A *compound* position is a list or an object of such values.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

@@ -12,8 +12,6 @@ Example: in 0, 2, 1, 2, the suspects are the last two. The 1 is the first record
 The second 2 is not, so it is a repeat.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from functools import reduce
 from operator import or_

@@ -5,8 +5,6 @@ as `status` or `service` what a field means. `note_guesses` marks these guesses 
 later test whether its verdict depends on them.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 

@@ -1,7 +1,5 @@
 """Present the `SequenceOutcome` of an audit with --sequence as text and as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Compare the outcome of an audit with --sequence with its readings of clocks, replicas and ordering groups."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 `check` implements them with NumPy, and `on_spark.sequence_windows` with Spark.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol, Self
 

@@ -25,8 +25,6 @@ by its times if they contradict the lines. A regression is a violation only if b
 ones. What that means is defined here alone, by `SequenceRules.classify` and `SequenceCounts.add_relation`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ The meanings of the fields are guessed from the first lines of each log. So the 
 interpretation could change the answer, and where *late fields*, which only later lines have, could.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace

@@ -2,8 +2,6 @@
 printed. The sample is the same in one process, with --follow and on Spark, and so is the advice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import islice

@@ -1,7 +1,5 @@
 """The commands that analyse the design of an algorithm: `ablate`, `assumptions`, `compare` and `minimal`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

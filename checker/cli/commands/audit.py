@@ -4,8 +4,6 @@ The flags are the fields of `AuditOptions`, and `run_audit` does the work. `EPIL
 are published algorithms.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

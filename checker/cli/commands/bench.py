@@ -1,7 +1,5 @@
 """`precede bench`: run the benchmark suite, or time precede, TLC and SPIN on the same problem."""
 
-from __future__ import annotations
-
 from typing import Any, get_args
 
 import click

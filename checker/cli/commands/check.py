@@ -1,7 +1,5 @@
 """`precede check`: explore the runs of a model or program within a bound."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

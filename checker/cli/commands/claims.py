@@ -1,7 +1,5 @@
 """`precede claims`: run the evidence of the registry (`papers/`), or print what is registered."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

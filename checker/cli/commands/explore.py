@@ -3,8 +3,6 @@
 A query prints a table if no other output was asked for, or else the CSV or the JSON whose file is "-".
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

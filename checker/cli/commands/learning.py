@@ -1,7 +1,5 @@
 """The commands for learning by example: the tour `demo`, the course `teach`, and `step`, for a run by hand."""
 
-from __future__ import annotations
-
 import webbrowser
 from pathlib import Path
 from typing import Any

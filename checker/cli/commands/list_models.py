@@ -3,8 +3,6 @@
 `_describe_model` collects what is known of a model as a JSON object, an entry, from which the text is formatted too.
 """
 
-from __future__ import annotations
-
 import textwrap
 from importlib.resources import files
 from typing import Any

@@ -1,7 +1,5 @@
 """`precede run`: run a model in real processes, and audit their logs."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

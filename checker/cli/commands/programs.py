@@ -1,7 +1,5 @@
 """`precede node`, which prints a program to start from, and `precede trace inputs`, which prints what one has read."""
 
-from __future__ import annotations
-
 from importlib.resources import files
 from pathlib import Path
 

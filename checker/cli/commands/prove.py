@@ -5,8 +5,6 @@ as the theorem C-KS-T4, `run_claim_proofs` lets Z3 check proofs that come with p
 the other.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

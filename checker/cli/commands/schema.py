@@ -1,7 +1,5 @@
 """`precede schema` prints the JSON Schema of a format, or lists the formats."""
 
-from __future__ import annotations
-
 import json
 from difflib import get_close_matches
 

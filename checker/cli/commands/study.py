@@ -4,8 +4,6 @@ There is a subcommand for each of `STUDIES`, which repeats the experiments of a 
 `columns` are about its stored results. `simulate`, `throughput` and `compare` need no Spark.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

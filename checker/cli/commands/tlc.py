@@ -6,8 +6,6 @@ downloads a current one. `tlc_all` (--all) repeats the runs in the manifest, tla
 must find for the bundled specifications. They take different options, so `TlcCommand` chooses one before parsing.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections import deque

@@ -4,8 +4,6 @@ The others are in `trace_formats` and `trace_pages`. A file holds a `Trace`, the
 or a `TlaTrace`, the run of any TLA+ specification. Imports are late, so that the command line starts quickly.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 

@@ -4,8 +4,6 @@ The run is a `Trace` of a model, a program or replicas, or a `TlaTrace` of any T
 options that say where the latter has its messages. Imports are late, so that the command line starts quickly.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

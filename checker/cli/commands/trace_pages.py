@@ -4,8 +4,6 @@ A page is made from viewer documents, the viewer's JSON data, one for each run. 
 so that the command line starts quickly.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

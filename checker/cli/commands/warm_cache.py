@@ -1,7 +1,5 @@
 """`precede warm-cache`: compile all kernels ahead of their first use, by running `kernel_workloads`."""
 
-from __future__ import annotations
-
 import click
 
 

@@ -1,7 +1,5 @@
 """Shell completion: the callbacks that Click calls when the user presses Tab. They run no file of the user's."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import click

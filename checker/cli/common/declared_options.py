@@ -6,8 +6,6 @@ values (the field's `Rule`). The command then gets the values under the names of
 dataclass.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection
 from dataclasses import MISSING, fields
@@ -77,7 +75,7 @@ def declared_option(options_type: type, name: str, **changes: Any) -> Callable[[
     flag = changes.pop("flag", flag_of(options_type, name))
     if field.default is False:
         settings["is_flag"] = True
-    elif field.default is True or field.type == "bool | None":  # for None, the job chooses
+    elif field.default is True or field.type == bool | None:  # for None, the job chooses
         flag, settings["default"] = f"{flag}/--no-{flag.removeprefix('--')}", field.default
     elif field.default == ():
         settings["multiple"] = True

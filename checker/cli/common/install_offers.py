@@ -1,7 +1,5 @@
 """Offers the user of a terminal to install what a command lacks: Java, or a current TLC with its modules."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

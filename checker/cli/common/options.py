@@ -1,7 +1,5 @@
 """The options that several commands share, their output files, and the refusal of options that a mode would ignore."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Sequence

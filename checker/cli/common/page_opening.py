@@ -4,8 +4,6 @@ With --open, `open_run` writes that page and opens it. Without it, `page_command
 so, which is printed under a violation. `listing_command` gives the one that lists a step in the terminal.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Sequence
 from contextlib import AbstractContextManager

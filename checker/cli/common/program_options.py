@@ -3,8 +3,6 @@
 They stand above `@click.command()`, since they change a finished command: they add options, and wrap its callback.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Runs the job of a command and writes its result: the text, the files of --trace and --json, and the page."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path

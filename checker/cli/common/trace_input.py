@@ -4,8 +4,6 @@ A file holds a `Trace`, the run of a model, a program or replicas; or a `TlaTrac
 The latter has only variables, so the hints --messages, --sender and --receiver can say which of them hold messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path

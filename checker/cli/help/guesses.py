@@ -1,7 +1,5 @@
 """Points a command that does not exist to the one that was probably meant."""
 
-from __future__ import annotations
-
 import os
 
 import click

@@ -5,8 +5,6 @@ replaces the formatting methods of an existing command, so that its pages begin 
 headings. `GroupedCommands` lists the commands of `precede` by purpose. The page of `-h` fits 30 lines of 80 columns.
 """
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections.abc import Collection, Iterable

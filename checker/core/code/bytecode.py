@@ -4,8 +4,6 @@ The checker copies mutable states before each call of a model, which is slow. A 
 dataclass may still be used like one, and `identity` then treats it as immutable.
 """
 
-from __future__ import annotations
-
 import dis
 import sys
 from types import CodeType, FunctionType, ModuleType

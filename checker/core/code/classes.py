@@ -1,7 +1,5 @@
 """Tells which fields the objects of a class have, and who wrote its methods. It runs no code of the user."""
 
-from __future__ import annotations
-
 import ast
 from abc import ABC
 from collections.abc import Callable, Iterable

@@ -8,8 +8,6 @@
 The package attrs is never imported here: a model that has such a class has already loaded it.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import sys
 from typing import Any, NamedTuple

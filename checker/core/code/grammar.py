@@ -5,8 +5,6 @@ analysis could overlook each of these, and draw a wrong conclusion. So this file
 new. Before you extend it, teach the new syntax to all users of `source`.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Finds the functions and the integer constants of a model, in its bytecode and the objects that it refers to."""
 
-from __future__ import annotations
-
 import dis
 from collections.abc import Iterable
 from types import CodeType, FunctionType

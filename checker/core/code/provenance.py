@@ -11,8 +11,6 @@ identity, so it is compared with the one that its library generates for a new cl
 `owner` is always the class that has the method in its own namespace.
 """
 
-from __future__ import annotations
-
 import builtins
 import collections
 import dataclasses

@@ -6,8 +6,6 @@ members that some code names. That leaves out overridden and unused methods, but
 only explanations, coverage and heuristics.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import deque
 from collections.abc import Collection, Iterable, Iterator

@@ -5,7 +5,6 @@ another program. So the source is compiled again, and must give an equal code ob
 names and lines.
 """
 
-from __future__ import annotations
 import __future__
 
 import ast

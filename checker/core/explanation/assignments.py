@@ -4,8 +4,6 @@ A `Link` is one assignment, and its `inputs` are the links of what its expressio
 are the links that it comes from directly. A container is known by its address, so aliases need no analysis.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Set
 from dataclasses import dataclass, field
 from typing import Any

@@ -3,8 +3,6 @@
 That is a message, a packet, or a tuple, struct or dict with one of these, such as (sender, stamp, message).
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 from typing import Any

@@ -13,8 +13,6 @@ A site has the `loops` around it, the innermost last. Its `role` says how the va
 of the `results` that it returns or raises, the variables that it `changes`, and whether it `breaks` or `continues`.
 """
 
-from __future__ import annotations
-
 import ast
 
 from precede.models import Model

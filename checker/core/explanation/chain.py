@@ -8,8 +8,6 @@
 They come from a backward slice of one call, along the inputs of its links.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import dataclass, field

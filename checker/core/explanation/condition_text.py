@@ -7,8 +7,6 @@
 An `Evaluation` is one execution of an expression of the model, its `site`. It has its value also as text, in `shown`.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 from types import ModuleType

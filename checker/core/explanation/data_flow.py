@@ -4,8 +4,6 @@ It gives each `Evaluation` its origins, as `assignments` defines them. Code with
 taken to read all of its arguments.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import re

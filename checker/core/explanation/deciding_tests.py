@@ -5,8 +5,6 @@ flip, so the outcome may also have to stay for the rest of the call. The `subjec
 says where to look first and which of several deciding tests to show.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

@@ -4,8 +4,6 @@ The states between its calls show which call that is. This call is repeated unde
 value only the messages in it. The last writer of the buffer would often be another line, which removes another entry.
 """
 
-from __future__ import annotations
-
 import linecache
 from collections.abc import Sequence, Set
 from os.path import basename

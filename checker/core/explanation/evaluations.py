@@ -8,8 +8,6 @@ from those of another, each evaluation has a *subject*: the message from whose e
 `entry.stamp[k] > clock[k]`.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Iterator, Sequence

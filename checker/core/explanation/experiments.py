@@ -10,8 +10,6 @@ copies of the run look for it, and none reads the model's source:
   run is repeated with a copy of the overtaken message that nobody forwarded, or without a signal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 The call raises or does not return, or else it returns something that precede refuses.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Says where the model or a property has failed, for the terminal and the HTML viewer."""
 
-from __future__ import annotations
-
 import ast
 
 from ..trace.data import Trace

@@ -4,8 +4,6 @@ The property is called with probes, like a method of the model. One such call fo
 property of several states is called once for each.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ A moment of the kind "fold" stands for those that are left out, and its note cou
 iterations and its last one. A recursion keeps its first round and, if it ends, its last one.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterable, Iterator, Sequence

@@ -5,8 +5,6 @@ only carried over into a new immutable state, as `clock` is by `State(state.cloc
 to another index because one before it is removed or inserted.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Mapping, Set

@@ -4,8 +4,6 @@ The diagram in the terminal and the page both show these folds. Steps are alike 
 messages of one sender. A rare step is never folded, and neither is one that the violation or its explanation names.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence, Set
 from itertools import groupby

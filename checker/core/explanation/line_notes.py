@@ -1,7 +1,5 @@
 """Says what a line of a model has just done, for the listing of a step: `seen[1] = 1`, or "`a < b` is false"."""
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections import deque

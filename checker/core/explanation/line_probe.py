@@ -11,8 +11,6 @@ into the model's functions for one call. For example:
             await task                           await probe.wait(task)
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Generator, Iterable, Iterator, Sequence

@@ -4,8 +4,6 @@ The probes report when a function begins and ends, and when it reaches a line. T
 stack, so they are also right for generators and after exceptions. `line_notes` says in words what a line has done.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Lists what each call of a run executed and assigned, for the source pane of a page."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence, Set
 from typing import Any

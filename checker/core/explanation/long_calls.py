@@ -3,8 +3,6 @@
 The call is made twice: first to count its lines, and then to record those at its ends. In between, a probe only counts.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Self

@@ -1,7 +1,5 @@
 """Runs the `experiments` on a violation of causal order within a time limit, and describes what they found."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Sequence
 from contextlib import redirect_stderr

@@ -1,7 +1,5 @@
 """Finds what a user's model prints in the steps of a counterexample, by taking them again."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from rich.text import Text

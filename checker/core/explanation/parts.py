@@ -1,7 +1,5 @@
 """Takes a model's values apart: a *part* is a field of a struct, or an item of a dict or sequence, under its key."""
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import AsyncIterator, Coroutine, Iterator, Mapping
 from enum import Enum

@@ -4,8 +4,6 @@ For the duration of the call, the `__code__` of the model's functions is replace
 copies of its arguments, and the model's caches are set aside, so it has no effect on later calls.
 """
 
-from __future__ import annotations
-
 import io
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, redirect_stderr, suppress

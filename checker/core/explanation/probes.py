@@ -8,8 +8,6 @@ A statement is preceded by `__probe__.reach(line)`, and a simple one runs only `
 implements the probe of a record, and `switches` that of an experiment.
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 from collections.abc import Sequence

@@ -10,8 +10,6 @@ Each sentence states what the run or an experiment showed. None says which line 
 A sentence that names a step or a line, or quotes source, is a `Phrase`, from which the page takes its links.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

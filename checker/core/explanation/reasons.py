@@ -5,8 +5,6 @@ tests that decided about the message, and `chain` goes back from these to the li
 adds the changes with which the run goes well.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import takewhile

@@ -3,8 +3,6 @@
 An algorithm may keep the order at the sender, by holding messages back there. Its receiver then has nothing to test.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from precede.models import Packet

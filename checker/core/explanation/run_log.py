@@ -3,8 +3,6 @@
 Each call gets what the earlier repetitions returned, and counts only if its result equals that of the real run.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence, Set
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Puts the states of all processes side by side, to explain a property of `states`, `final_states` or `deliveries`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Finds the calls of one step of a trace, for `precede trace show --step`: in the trace, or by running it again."""
 
-from __future__ import annotations
-
 from precede.checker.support.errors import UsageError
 from ..model_calls import ModelCalls
 from ..result import FaultEvent

@@ -4,8 +4,6 @@ A trace stores all notes of a line with that line, before the moments of the fun
 split at these calls, and each later piece becomes a moment of the kind "result".
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from ..trace.explanation_data import ModelCall, Moment

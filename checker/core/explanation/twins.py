@@ -13,8 +13,6 @@ Steps count from 1. `runs[n]` is the global state after `n` steps, and a twin is
 `show` prints them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from copy import copy

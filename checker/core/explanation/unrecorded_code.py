@@ -3,8 +3,6 @@
 `sys.monitoring` reports every call. So no list is needed of the ways in which a function can be missed.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

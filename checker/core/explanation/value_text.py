@@ -1,7 +1,5 @@
 """Formats the values that a model's code handles, which may be anything that a local variable can hold."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from enum import Enum
 from functools import lru_cache

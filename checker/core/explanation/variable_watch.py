@@ -1,7 +1,5 @@
 """Repeat one call of a model, and note the lines that change its state or its variables, as a watchpoint does."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from contextlib import suppress

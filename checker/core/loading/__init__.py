@@ -6,8 +6,6 @@ parameter, such as "K=5". A *reading* is one interpretation of an ambiguous step
 the id J-3.
 """
 
-from __future__ import annotations
-
 import copy
 import inspect
 import sys

@@ -3,8 +3,6 @@
 Docstrings, comments, layout and the version of Python do not count.
 """
 
-from __future__ import annotations
-
 import ast
 import hashlib
 import json

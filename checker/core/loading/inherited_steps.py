@@ -4,8 +4,6 @@ Only the model's own file is instrumented: base classes come from ordinary impor
 their steps are watched with `sys.settrace`, and only until each has run once.
 """
 
-from __future__ import annotations
-
 import linecache
 import sys
 from collections.abc import Iterable, Iterator

@@ -11,8 +11,6 @@ A *label* is a trailing comment with the number of a step in the algorithm's pap
 `ModelCalls` clears the marks before each call of the model, and reads them afterwards.
 """
 
-from __future__ import annotations
-
 import ast
 import io
 import re

@@ -1,7 +1,5 @@
 """Tells the frames of a model's code from those of the checker, and applies the answer limit to the model's calls."""
 
-from __future__ import annotations
-
 import sys
 import traceback
 from collections.abc import Callable

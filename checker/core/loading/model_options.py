@@ -4,8 +4,6 @@ A model class declares both kinds as dataclass fields. Its `readings()` and `par
 (field, description). `name` is the model's name, for error messages.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from difflib import get_close_matches

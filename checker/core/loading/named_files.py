@@ -1,7 +1,5 @@
 """Loads the named file of a model or a property with label coverage, and reports its errors with file and line."""
 
-from __future__ import annotations
-
 import dis
 import os
 import sys

@@ -4,8 +4,6 @@ A file that is loaded, or a property, prints to standard error. A search calls a
 order that a run has, so what those calls print is held back. So are their log records and their warnings.
 """
 
-from __future__ import annotations
-
 import logging
 import sys
 import warnings

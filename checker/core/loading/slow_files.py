@@ -1,7 +1,5 @@
 """Tells the user which file is still loading. The limit on a model's calls does not cover the code outside methods."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Finds what a user may have meant by a name that is no model's."""
 
-from __future__ import annotations
-
 import os
 import re
 from difflib import get_close_matches

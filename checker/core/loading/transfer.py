@@ -5,8 +5,6 @@ globals may have been set after its import. Only libraries are imported. The use
 are registered with cloudpickle *by value*, so that it stores their code and not just their names.
 """
 
-from __future__ import annotations
-
 import linecache
 import marshal
 import pickle

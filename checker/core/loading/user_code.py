@@ -3,8 +3,6 @@
 An exception in a model or a property must become one line for the user, while Ctrl-C must pass through.
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 import traceback

@@ -4,8 +4,6 @@ The loader reports its modules, and an audit hook the files that the user's code
 see the environment, or what native code reads. So a record never justifies the reuse of a finished result.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import sys

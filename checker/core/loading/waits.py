@@ -11,8 +11,6 @@ The code is read, not run. A branch may return only later, or through a variable
 `Continuation`: a function from what the variables may hold there to what the rest of the code may return.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Sequence
 from functools import cache

@@ -15,8 +15,6 @@ For coverage, each labelled statement of the model sets a coverage mark, one byt
 uses an order.
 """
 
-from __future__ import annotations
-
 import inspect
 import math
 import traceback

@@ -5,8 +5,6 @@ each method of the model. It takes the result, mostly followed by the arguments 
 normal form, such as a tuple of distinct alternative `Step`s. A *direct* model has no buffers, relays or signals.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from precede.checker.support.environment import hide_environment

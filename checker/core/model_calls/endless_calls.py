@@ -4,8 +4,6 @@ A search goes on after a call has failed, to find a shortest run, and so it meet
 These get a small fraction of the limit. The one that is reported must have had all of it (`with_full_limit`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any

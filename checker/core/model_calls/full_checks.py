@@ -5,8 +5,6 @@ shows it to be needless. With PRECEDE_FULL_CHECKS=1, no verdict rests on either.
 because worker processes inherit those.
 """
 
-from __future__ import annotations
-
 import os
 
 from precede.checker.support.errors import UsageError

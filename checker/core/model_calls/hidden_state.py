@@ -8,8 +8,6 @@ puts `self.count` into each packet. So after a change each call is repeated with
 are repeated with the present ones.
 """
 
-from __future__ import annotations
-
 import copyreg
 import gc
 import random

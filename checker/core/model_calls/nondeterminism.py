@@ -4,8 +4,6 @@ The call is repeated under a tracer that notes the variables after each line of 
 two repetitions differ has the line. A profile function notices if that line draws a random value or reads the clock.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from contextlib import suppress

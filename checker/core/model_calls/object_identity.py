@@ -9,8 +9,6 @@ objects apart, as in `[p for p in held if p is not first]`. For such a model:
 Mutable objects need none of this: `copy_value` and `freeze` treat them so in every model.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping
 from types import FunctionType, NoneType
 from typing import Any, TypeVar

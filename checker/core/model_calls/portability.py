@@ -11,8 +11,6 @@ ways in which it could:
 Both tests answer True when in doubt.
 """
 
-from __future__ import annotations
-
 import dis
 import inspect
 import operator

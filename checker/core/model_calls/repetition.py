@@ -4,8 +4,6 @@ Equal sets may iterate differently, so a call is also repeated with a `SetOrder`
 Most orders use a subclass of frozenset. `REBUILT` (two orders of insertion) and `CANONICAL` (sorted) use plain ones.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Hashable, Iterable
 from contextlib import suppress

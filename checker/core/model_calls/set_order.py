@@ -8,8 +8,6 @@ Python offers no way to choose the order of a set. So the copies are instances o
 (`_make_set_order`). Their operators return the subclass again, so that `pending - done` is reordered too.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Hashable, Iterator

@@ -9,8 +9,6 @@ Nor is a variable of the model that a state refers to, such as a global table or
 later and returns again and again, such as a lazy singleton, is refused if a copy could be told from it.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, KeysView, ValuesView

@@ -4,8 +4,6 @@
 fails, `find_defect` walks the value a second time, with names, to say for example that `state.peers[2]` is a lock.
 """
 
-from __future__ import annotations
-
 import array
 import sys
 from collections import OrderedDict, deque

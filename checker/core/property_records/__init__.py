@@ -4,8 +4,6 @@ To add a safety property, write its record here, with its meaning and its precon
 `record` explains the parts. Problems, results and traces name a property by a string, which `RECORDS` looks up.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 from precede.checker.support.errors import STUCK, UNFAIR_CYCLE, VIOLATED

@@ -3,8 +3,6 @@
 A meaning returns a `Finding` or None. The names of its parameters are those that `record` lists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence, Set
 from itertools import combinations
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The type of a built-in property, `PropertyRecord`, and the types of its parts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, fields
 from enum import Enum, StrEnum, auto

@@ -14,8 +14,6 @@ have been delivered at it. `arrive at d: x, y` lets y be received at d only once
 delivered at d, or is held there, or the model or the channel refuses it now: it has arrived and waits.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, replace
 from graphlib import CycleError, TopologicalSorter

@@ -6,8 +6,6 @@ them: `run.apply(SendEvent(1, frozenset({2})))` calls the model, updates the sta
 `violations` and `monitor` evaluate properties, and `explanations` words a violation.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Formats events, messages and processes, in the same way for errors, traces and diagrams."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ A search gives only a schedule. It is executed on a `Run`, whose final state the
 delivers 2.1 although 1.1, sent to it in the causal past of 2.1, is not delivered there".
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from typing import Any

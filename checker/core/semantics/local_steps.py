@@ -8,8 +8,6 @@ A model names a message only by sender and number. To judge a delivery, the chec
 its messages from 1 again, so there may be several.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 

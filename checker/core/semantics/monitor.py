@@ -4,8 +4,6 @@ Replay and the random searches use it. A user's property has a `kind`, which say
 of a process, each packet, each step, each global state or each one in which a run has ended.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any

@@ -6,8 +6,6 @@ for one event; these *alternatives* are numbered from 0. A `Transit` is a packet
 destination). In a *rendezvous*, a send and the receipts of all its packets are one step.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from copy import copy

@@ -3,8 +3,6 @@
 Their meanings are in `property_records`. `READERS` gives a meaning what it asks for of the run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any
 

@@ -4,8 +4,6 @@ The parser has checked each field alone. After this check too, the code that pri
 packet or message without failing. No model is run; the check only tracks what is in transit, and who is down.
 """
 
-from __future__ import annotations
-
 from ..causal_past import MessageId
 from ..result import FaultEvent, ReceiveEvent
 from .data import Trace, TracePacket, TraceStep

@@ -4,8 +4,6 @@ A trace holds no object of the model: states and packet contents are `Value`s, e
 serve for runs of a model, of a program, of replicas (each state is then a view), and for excerpts of logs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple

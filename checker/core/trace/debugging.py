@@ -4,8 +4,6 @@ For that call, the model's method is compiled again with `breakpoint()` before i
 PYTHONBREAKPOINT names stops in the model's own frame. The checker's repetitions of a call never get that far.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import os

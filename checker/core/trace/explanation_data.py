@@ -3,8 +3,6 @@
 The package `explanation` finds these records, `explanation_parser` reads them from a file, and a `Trace` holds them.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from ..causal_past import MessageId

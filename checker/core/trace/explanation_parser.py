@@ -3,8 +3,6 @@
 `n` is the number of processes, and `steps` that of the trace's steps. Everything raises `TraceFormatError`.
 """
 
-from __future__ import annotations
-
 from .explanation_data import (
     CHAIN_ROLES,
     LOSS_KINDS,

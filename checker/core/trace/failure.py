@@ -1,7 +1,5 @@
 """The error with which a run ends, and the frames of the user's code at that moment, as a trace stores them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

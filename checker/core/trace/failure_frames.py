@@ -4,8 +4,6 @@ No code of the user runs for this, apart from `__repr__`. Of the failing line, o
 of built-in containers are looked up.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import linecache

@@ -1,7 +1,5 @@
 """Typed access to the fields of an untrusted JSON object. Each accessor checks the type and the range."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -4,8 +4,6 @@ A file must stay readable for years, and the same run must give the same bytes. 
 one that was added to the format later is written only if it has a value. `support.formats.traces` describes them.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

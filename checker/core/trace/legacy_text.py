@@ -4,8 +4,6 @@ This is the only module that reads the wording of a trace, such as "... fails in
 are those of earlier releases, and must not follow later changes of wording.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 A trace lists steps, but a space-time diagram needs intervals: an arrow for each packet, and a bar for each wait.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

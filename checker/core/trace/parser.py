@@ -4,8 +4,6 @@ The `MAX_*` limits only keep a damaged file from exhausting memory. A field that
 only if it is present. `n` is the number of processes throughout.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from precede.checker.support.errors import PrecedeError

@@ -1,7 +1,5 @@
 """Strings that know which of their pieces quote source, or name a step or a line, so that a page can link these."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple, Self
 
 from .explanation_data import Execution

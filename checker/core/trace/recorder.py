@@ -7,8 +7,6 @@ The encoding keeps only those names of the user's `classes` without which differ
 and `Nack(1)`, two named tuples with one field `number`, are both {"number": 1}.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace

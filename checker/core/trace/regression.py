@@ -4,8 +4,6 @@ A repaired model may need other or more steps. So steps that have become impossi
 on without faults, and with no other sends than the skipped ones.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
 from pathlib import Path

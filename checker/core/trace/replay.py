@@ -4,8 +4,6 @@ This is `precede trace replay`. Each recorded event is executed on a `Run`, enco
 compared with the recorded step. Meanwhile the violated property is evaluated again.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, fields, replace

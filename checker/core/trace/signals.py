@@ -4,8 +4,6 @@ A signal has no message to name it after. So the *signal kind* is guessed from i
 `{"type": "ack"}`, `Ack(number=1)` and `("ack", 1)` all state one. A batch is named by its messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import is_dataclass
 

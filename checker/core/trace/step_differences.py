@@ -3,8 +3,6 @@
 `first_index` is the number by which the first item of a sequence is shown: 1 as in the papers, or 0 as in Python.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from operator import attrgetter
 

@@ -4,8 +4,6 @@ A trace may come from an untrusted file, so all its strings pass through `printa
 initial states, and one of replicas has no packets or deliveries to show.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -4,8 +4,6 @@ The states are JSON data, as `values` encodes them: a set is {"set": [...]}, a m
 a struct an object with field names.
 """
 
-from __future__ import annotations
-
 from .values import (
     CLASS,
     Value,

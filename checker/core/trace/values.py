@@ -12,8 +12,6 @@ For example, the named tuple `State(clock=(1, 0), log=frozenset({3}))` becomes {
 An object with field names is a struct, and one such as {"set": ...} or {"map": ...} is a *tagged value*.
 """
 
-from __future__ import annotations
-
 import json
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Set

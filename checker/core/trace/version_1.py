@@ -3,8 +3,6 @@
 It checks the values that it computes with. The parser checks the rest, as in any other trace.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from ..bounds import MAX_PROCESSES

@@ -3,8 +3,6 @@
 An exercise is solved when all its checks hold without a warning.
 """
 
-from __future__ import annotations
-
 import shlex
 import tomllib
 from collections.abc import Mapping, Sequence

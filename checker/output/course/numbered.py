@@ -1,7 +1,5 @@
 """The first algorithm of the course. It keeps the order of one sender's messages, and not causal order."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ A lesson's lines, such as "Ann sends invite to Bob", become a scenario, and then
 part the reader disables a *step switch*, a labelled step of the algorithm, and sees the shortest counterexample.
 """
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, field, replace

@@ -1,7 +1,5 @@
 """Export a trace as a Graphviz graph: one row of events per process, and one edge per packet."""
 
-from __future__ import annotations
-
 from precede.checker.core.trace.data import Trace, TraceStep
 from precede.checker.core.trace.lifetimes import PacketLifetime, packet_lifetimes
 from precede.checker.core.trace.text import mark_readings

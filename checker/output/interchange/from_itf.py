@@ -7,8 +7,6 @@ ITF is JSON with a list of `states`, and tags such as {"#set": [...]} for the va
 wrote, `#meta.precede` names the model and the bounds, and each state has the `event` that led to it.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Import the counterexample of any TLA+ specification as a `TlaTrace`: TLC's saved output, its JSON dump, or ITF."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import partial

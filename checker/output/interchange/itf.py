@@ -7,8 +7,6 @@ which would make longer files grow quadratically. `#meta` holds the parameters t
 as JSON text, since `itf-rs` takes only strings there.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -4,8 +4,6 @@
 Apalache takes only ASCII identifiers that are no keywords of its types.
 """
 
-from __future__ import annotations
-
 import keyword
 from collections.abc import Callable, Collection
 from typing import Any

@@ -7,8 +7,6 @@ Apalache needs one type per variable. So tuples of varying length become sequenc
 of at most one value, and any other mix of shapes becomes a struct of such sequences.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from itertools import islice
 from typing import Any

@@ -3,8 +3,6 @@
 Mermaid's arrows are instantaneous, so a packet's time in transit is the gap between its note and its arrow.
 """
 
-from __future__ import annotations
-
 from precede.checker.core.trace.data import Trace, TracePacket, TraceStep
 from precede.checker.core.trace.lifetimes import in_transit_at_end
 from precede.checker.core.trace.values import printable

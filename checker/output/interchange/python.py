@@ -1,7 +1,5 @@
 """Export a trace as a Python test, which replays the run and fails until the model is repaired."""
 
-from __future__ import annotations
-
 import textwrap
 
 from precede.checker.core.bounds import Bounds

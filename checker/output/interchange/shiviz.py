@@ -5,8 +5,6 @@ packet, including control messages, carries its sender's clock, which the receiv
 delivery. This is Lamport's happened-before, which for buffered messages is more than causal order needs.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 

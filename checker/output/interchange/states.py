@@ -1,7 +1,5 @@
 """Reconstruct the full global state after each step of a trace, for the formats that list states (ITF and TLA+)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -5,8 +5,6 @@ far as the specification allows it, like the trace modules that TLC writes. Its 
 For other models the module just defines the constant `Trace`, the sequence of states.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

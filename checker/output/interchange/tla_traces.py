@@ -5,8 +5,6 @@ The diagrams are made from a `Trace`, with numbered processes and one event in e
 one process, is a packet there; a duplicate has an `original`. One to ANYONE that nobody takes gets no arrow.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Collection

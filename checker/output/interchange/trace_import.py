@@ -8,8 +8,6 @@ A dump writes both sets and sequences as lists, so its states cannot be parsed a
 each enabled step of the model, and keeps the one whose result matches the dump's next state.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ The server keeps no state. Each request carries a *choice path*, the list of all
 zero-based index of an enabled step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ Another site could reach the loopback interface through the user's browser. So e
 its Host, carry the token and, if it has an Origin header, come from this server's own page.
 """
 
-from __future__ import annotations
-
 import hmac
 import json
 import secrets

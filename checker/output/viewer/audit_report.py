@@ -3,8 +3,6 @@
 It reads the audit's JSON document. In a violation, the message `early` was delivered before `late`, which precedes it.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

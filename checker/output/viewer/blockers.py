@@ -8,8 +8,6 @@ For example, the model tests `packet.control[1] <= state.seen[1]`, with 3 and 2.
 number must grow by 1. If the model accepts the packet after that, the blocker has the paths (1,) and ("seen", 1).
 """
 
-from __future__ import annotations
-
 import operator
 from collections import deque
 from collections.abc import Callable, Collection, Iterator, Mapping

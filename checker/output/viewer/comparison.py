@@ -4,8 +4,6 @@ The parameter `ahead` is the number of nearby states to precompute for a viewer 
 A joint trace, written by `precede compare`, runs two algorithms in lockstep.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace

@@ -3,8 +3,6 @@
 The viewer itself describes the steps (app/sentences.js).
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

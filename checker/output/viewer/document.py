@@ -20,8 +20,6 @@ Other fields refer to entries by index. Steps and packets are numbered from 1, a
     notExecuted            why it could not, or null
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

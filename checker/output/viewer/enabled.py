@@ -1,7 +1,5 @@
 """List and describe the steps enabled in a state of a run, so that the viewer and the stepper can offer them."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from precede.checker.core.causal_past import format_message_id

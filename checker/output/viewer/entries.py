@@ -5,8 +5,6 @@ a step. It does not depend on earlier steps, so the recorded run and its branche
 from a running model.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache

@@ -1,7 +1,5 @@
 """Render the papers' example runs: an index, a page that plays each run, and the scenario files."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from precede.checker.papers.example_runs import load_examples

@@ -4,8 +4,6 @@ A depth-first search in seeded random order looks for the wait, and random steps
 Random changes to its end are kept if the run then executes at least as many of the labelled steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from random import Random
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Each run has a card with an SVG thumbnail. The index is plain HTML that works wi
 search box and grouping by failure. The shipped counterexamples get their captions from the papers' registry.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Find the keywords, comments and literals of a Python or TLA+ file, which the source pane shows in colour."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import groupby
 from typing import Any, ClassVar

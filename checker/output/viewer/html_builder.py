@@ -4,8 +4,6 @@ Each module becomes a function that returns its exports, so names of different m
 security policy allows only this script and style, by their hashes.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import html

@@ -1,7 +1,5 @@
 """Fill the source pane from a trace's listing, and add the assignments to which a part of a state or header leads."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from itertools import groupby

@@ -7,8 +7,6 @@ A state's *outlook* says whether the run's violation is reachable from it. Steps
 are given as indices into the `Pool`.
 """
 
-from __future__ import annotations
-
 import heapq
 import math
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Display traces and results in a Jupyter notebook. The viewer runs in a sandboxed iframe."""
 
-from __future__ import annotations
-
 import html
 
 from precede.checker.api.results import Checked

@@ -6,8 +6,6 @@ A row has its `depth` of indentation, and either the `cells` of a table or `piec
     code   quoted source             step   the mention of a step; the target is its number
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ The lines are observed, by repeating the step's call. The reasons come from the 
 only for entries whose meaning is known: those of KS, Jang and SA, and the facts that a model reports itself.
 """
 
-from __future__ import annotations
-
 import linecache
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence

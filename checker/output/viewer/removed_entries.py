@@ -3,8 +3,6 @@
 An entry is an item of a set or a list, a key of a mapping, or a cell of a matrix that is not 0.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Literal, NamedTuple
 

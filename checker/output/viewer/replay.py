@@ -6,8 +6,6 @@ That takes a call of the model for each packet in transit after each step. So a 
 for which the page shows only the waits that the trace holds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import accumulate

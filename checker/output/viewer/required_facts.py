@@ -5,8 +5,6 @@ send of m until the causal past contains the delivery of m at d, or a later mess
 in its own past. An algorithm *asserts* the facts that its state or packet contains.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

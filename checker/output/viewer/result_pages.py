@@ -1,7 +1,5 @@
 """The page that `--html` writes for the result of an audit or a comparison."""
 
-from __future__ import annotations
-
 from precede.checker.analyses.comparison_report import ComparisonReport
 from precede.checker.audit.output.report import AuditResult
 from .audit_report import render_audit_page

@@ -4,8 +4,6 @@ A pane has files, *sections* and *line marks*. A section lists the lines that ra
 has the moments of the call, if they are known. A mark is a line that the explanation of a violation quotes.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ The text comes from the Python source and from models/pseudocode.md. The model's
 whether each statement ran, changed its variable, or waited.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Draws the small SVG diagram on a run's card in the gallery: a line for each process, with time to the right."""
 
-from __future__ import annotations
-
 import html
 from collections.abc import Iterator
 

@@ -8,8 +8,6 @@ The messages of the run are guessed from its states, for a diagram; there may be
 as an arrow. Processes and steps are numbered from 1.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ Work is counted, not timed, so that a trace always gives the same page. One unit
 0.15 ms. The weights are heuristics, fitted to built-in and users' models with 3 to 10 processes.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator

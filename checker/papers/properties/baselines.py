@@ -15,8 +15,6 @@ must be (2, 0).
 C-B-4 and C-B-5 are published claims; the other invariants are our own.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from precede.checker.core.causal_past import Past, Sent

@@ -5,8 +5,6 @@ of two: P1 sends a to P2 and P3; P2 delivers a and sends b to P3, which must del
 algorithm with small messages (the model `chains-two`) respects such chains, though not longer ones.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from precede.checker.core.causal_past import Past, Sent

@@ -8,8 +8,6 @@ The matrices PREV and CONC count the messages sent inside and outside MC. The pa
 on a copy they are SP and SC. A claim is about the state after an event. `len(state.DELIV)` is the number of processes.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from precede.checker.core.causal_past import Past

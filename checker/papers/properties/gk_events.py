@@ -9,8 +9,6 @@ Example: process 1 sends twice. Then ECV is {1: 2}. MCV is {1: 2} if the second 
 A `Past` has the process's own `events`, and the messages `sent` in it, each with the past of its own send.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import lru_cache
 from typing import NamedTuple

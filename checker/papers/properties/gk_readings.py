@@ -10,8 +10,6 @@ for b. The *smallest* MCV that Definition 3 allows is {1: 1}. The claims that en
 survive with that vector, and those in "-before" whether the lemmas hold just before an event.
 """
 
-from __future__ import annotations
-
 from precede.checker.core.causal_past import Past
 from precede.models.gk import GKState
 from .gk import definition_5_meets_definition_3, last_event_kind

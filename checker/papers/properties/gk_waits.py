@@ -11,8 +11,6 @@ expected to fail; the counterexample then shows how much false causality remains
 The matrix SP of a copy counts, per channel, the messages for which it must wait.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Any
 

@@ -13,8 +13,6 @@ drops empty tuples (R9).
 `len(state.DLV)` the number of processes.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace

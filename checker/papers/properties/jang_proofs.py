@@ -10,8 +10,6 @@ Checking each step alone shows which one fails if a variant of the algorithm is 
 (sender, number) in the DC of a copy.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from precede.checker.core.causal_past import Past

@@ -13,8 +13,6 @@ select interpretations of ambiguous steps by letter, and some switch a step off:
 `comparison="b"` R6.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, NamedTuple

@@ -9,8 +9,6 @@ counts, so the predicates here test that statement on every packet: for all tupl
 non-empty tuples alone. J-20a to J-20c name our interpretations (readings) of "dependent".
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from precede.models import Packet

@@ -9,8 +9,6 @@ code, `m` is a message's (sender, clock), `D` its destinations, and `len(state.S
 `past.required()` computes the required facts from the true causal past.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -11,8 +11,6 @@ The predicates compute these sets from the true causal `past`, and compare them 
 in LOG or sends on a copy, the packet to one destination.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

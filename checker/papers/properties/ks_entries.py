@@ -11,8 +11,6 @@ The claims settle two ambiguous passages, whose interpretations have ids such as
   from the newer one? The paper says both.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

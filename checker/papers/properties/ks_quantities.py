@@ -5,8 +5,6 @@ Example: the entries ((1, 1), {2}) and ((1, 2), {3}) hold two facts. The newest 
 and its entries name two destinations, the paper's nd_1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import Any

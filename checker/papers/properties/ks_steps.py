@@ -11,8 +11,6 @@ The paper does not say where its lemmas hold: our reading KS-21b takes them to h
 KS-21c for O_M. A receipt has several *outcomes* if it deletes entries while iterating over them; all are checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 from dataclasses import replace
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """The registry of the papers' claims: the decorator `claim` stores each predicate in `CLAIMS` under its id."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any
 

@@ -9,8 +9,6 @@ An extra message may itself wait for another one. The claims C-SA-18 ask how lon
 are bounds to be refuted: a counterexample shows a longer chain.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from precede.models import Packet

@@ -16,8 +16,6 @@ The `event` of the delivery of an extra message is a Signal. The `control` of a 
 carries.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from precede.checker.core.causal_past import Past

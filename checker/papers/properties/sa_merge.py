@@ -6,8 +6,6 @@ an old count may come back. Example: P1 clears the cell (P2, P3) by sending to P
 that still carries that cell.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from precede.checker.core.causal_past import Past

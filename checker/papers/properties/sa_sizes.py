@@ -5,8 +5,6 @@ keep the number of non-zero cells, the *matrix entries*, within a threshold K. T
 SA-19c are our readings of it. The checker evaluates the predicates on every packet; `model.threshold(sender, n)` is K.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from precede.models import Packet

@@ -4,8 +4,6 @@ With `--merge-states` a counterexample may be spurious until it is replayed. The
 and the random numbers were controlled, become notes and warnings of the result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace

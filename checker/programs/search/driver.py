@@ -9,8 +9,6 @@ main search has *slow* timers, which fire only when no packet is in transit. A s
 and the result says which runs were left out.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Callable
 from dataclasses import replace

@@ -4,8 +4,6 @@ There are three ways. With --merge-states, sequences that lead to the same repor
 many sequences, a Python program's variables are read instead (`state_reading`). Otherwise each sequence is run.
 """
 
-from __future__ import annotations
-
 import warnings
 from contextlib import closing
 from dataclasses import replace

@@ -10,8 +10,6 @@
 A program that reads the clock cannot be guessed. docs/internals/reduction.md has the argument.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace

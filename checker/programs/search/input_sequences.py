@@ -8,8 +8,6 @@ y.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator
 

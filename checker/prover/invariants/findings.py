@@ -3,8 +3,6 @@
 theorem.py fills them in, stage by stage. report.py formats them as text, and outcome.py as JSON.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING

@@ -5,8 +5,6 @@ even in the simplest run. `--processes` may ask for a smaller one. A theorem for
 first. One for a size that nobody has stated leaves the verdict open, since that size may be a mistake.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 trial.py runs it, and the package `explanation` reads afterwards how it succeeded or failed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -6,8 +6,6 @@ tries two kinds of candidate conjuncts, which often show that the code raises no
 k".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from ..trusted.smt import terms as smt

@@ -4,8 +4,6 @@ A `ProofFindings` (findings.py) holds the findings of a proof attempt and docume
 forms that the result of every precede command has: text for the terminal, and a JSON document.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -6,8 +6,6 @@ formulas, if asked for; and, if something is not proved, where the induction fai
 only the delivery rule of a model with a buffer is proved, that comes first.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -7,8 +7,6 @@ proved is also searched in the bound of a plain check, and in that of 4 processe
 and are left out if the user gives a bound. Each search ends by counts or by processor time.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from copy import copy

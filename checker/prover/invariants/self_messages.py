@@ -5,8 +5,6 @@ knows through deliveries, as the vector of the textbook's broadcast does, or als
 STATE_KNOWN and KNOWN count the former, WHOLE_PAST the latter, and SENT and ALL_SENT only a process's own sends.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress

@@ -14,8 +14,6 @@ an auxiliary lemma. A direct model then gets `WeakOrderStrategy` before them, an
 them. The large strategies, which a direct model rarely needs, are imported on demand.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any

@@ -11,8 +11,6 @@ for it, it is an *auxiliary lemma*: it is proved first, but it gets no verdict, 
 properties open. The first attempt leaves bookkeeping out of the formulas: the fields on which no step depends.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, nullcontext, suppress

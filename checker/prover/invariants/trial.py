@@ -7,8 +7,6 @@
 If the user has not asked for CausalOrder, it is an auxiliary lemma: it is proved and tested first, but gets no verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Converts the formulas of text.py to LaTeX, token by token, so that the two forms agree. It needs only `amsmath`."""
 
-from __future__ import annotations
-
 import re
 
 from precede.checker.render.tikz import escape_tex

@@ -4,8 +4,6 @@ Terms have few operators, so ∀, ⇒, <, ≠ and ∉ are recovered from negatio
 letter of a bound variable tells its sort, and a quantifier extends as far to the right as possible.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from enum import IntEnum, auto
 from itertools import chain, count

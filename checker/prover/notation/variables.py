@@ -8,8 +8,6 @@ flag or collection in it. For a field `last` that is a dict from processes to nu
     state.last.entry.1(k)   i.last[k]           state.last[k] for k in state.last
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ A function is a variable of the model (variables.py), or belongs to a theory: it
 of messages of k in the causal past of i" does. In all formulas, i is a process and m is a packet.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import count

@@ -11,8 +11,6 @@ formulas inside a value. `i` is the process that takes the step. A collection co
 comprehension `item for bound if test`; `symexec.values` defines the other classes. `lay_out` breaks long lines.
 """
 
-from __future__ import annotations
-
 import re
 
 from precede.models import Message

@@ -4,8 +4,6 @@ All functions take and return text, which may have several lines. For example, `
 `[x |-> 1, y |-> 2]` for a named tuple with the fields x and y, and `<<1, 2>>` for a plain tuple.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

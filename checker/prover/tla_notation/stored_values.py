@@ -14,8 +14,6 @@ offset, as when a model stores `sender - 1`. The function `path(key)` says that 
 and the functions `path.entry...(key)` give its other parts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 

@@ -8,8 +8,6 @@ number. The text may use TLA+ operators of our own: Greatest(S) is the maximum o
 the process with a number. stored_values.py formats the reads of stored values.
 """
 
-from __future__ import annotations
-
 import re
 from abc import ABC, abstractmethod
 from collections.abc import Container, Mapping, Sequence

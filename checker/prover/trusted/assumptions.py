@@ -4,8 +4,6 @@ A *lemma* is an argument that is not mechanised: the docstrings of the theories 
 fairness, is one without which the theorem may be false. A copy is *ready* while its receiver would accept it.
 """
 
-from __future__ import annotations
-
 FINITE_PAST_LEMMA = "a causal past is finite"
 """Every proof uses it: if some predecessors of a message are missing, one of them is the last."""
 CRASH_LEMMA = "a crashed process, and a packet that its crash cuts off, behave like slow ones that have not moved yet"

@@ -5,8 +5,6 @@ every query, so a caller chooses only the conjuncts, the random seed and the res
 counts work and not time, so a busy machine gets the same answers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

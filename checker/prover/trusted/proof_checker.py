@@ -12,8 +12,6 @@ proposal is believed. For each property, `ProofChecker.check` requires:
 `conclude` then returns the proved properties, unless the axioms and the invariant contradict each other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cache

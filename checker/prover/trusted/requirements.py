@@ -8,8 +8,6 @@ The theory for orders weaker than causal order describes causal pasts with SMT f
 either for that theory or for all others (`is_weak_order`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

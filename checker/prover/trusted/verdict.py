@@ -1,7 +1,5 @@
 """The last step of a proof: from the properties that proof_checker.py has accepted to the verdict."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from precede.checker.support.verdicts import Verdict

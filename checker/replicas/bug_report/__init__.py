@@ -10,8 +10,6 @@ An operation may take an argument `pick`, a function that makes its choices, suc
 version of a test that prints the values of its last assertion, to confirm that it fails with those of the trace.
 """
 
-from __future__ import annotations
-
 from precede.checker.core.trace.data import Trace
 from precede.checker.support.errors import UsageError
 from ..class_source import ClassSource, find_class_source

@@ -1,7 +1,5 @@
 """The parts of an exported test that do not depend on its language: the calls, the conclusion and the header."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -3,8 +3,6 @@
 The test runs as a script of CommonJS and as an ES module alike.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -9,8 +9,6 @@ A test has the class's file as the body of a function, so its imports and export
 That is done with regular expressions, for the usual forms. `verification` runs the result.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -10,8 +10,6 @@
 Such a test pins at most the usual clock, and compares views as they are. `verification` tries whether that suffices.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -6,8 +6,6 @@ Only code that the test does not run is ever removed. A statement that runs with
 one that the library gets wrong, and without it the test would also fail after the repair.
 """
 
-from __future__ import annotations
-
 import re
 
 

@@ -1,7 +1,5 @@
 """Writes the test for a replica class in Python: the harness, the source of the class, and the steps."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

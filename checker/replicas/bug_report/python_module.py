@@ -1,7 +1,5 @@
 """Reads the file of a replica class in Python for an exported test, without running it."""
 
-from __future__ import annotations
-
 import ast
 import re
 import sys

@@ -4,8 +4,6 @@ A shorter version may lose the bug, or fail for another reason. So this module r
 and chooses the shortest that fails in the same way.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

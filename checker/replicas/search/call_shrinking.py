@@ -6,8 +6,6 @@ in its picks, and stretches of them are deleted, as Hypothesis does (MacIver and
 checks each shorter run itself. Deleting calls from the script instead could leave one that fails in any release.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from precede.checker.core.trace import Trace

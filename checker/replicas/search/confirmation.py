@@ -3,8 +3,6 @@
 The searches reuse processes and cache replies, so a violation could come from state that leaked between runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ splits one bug that shows under two properties, and joins two bugs of one operat
 their symptom (`name_symptom`), and errors by their text. These are guesses, so each violation keeps its own trace.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Set

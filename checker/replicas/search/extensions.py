@@ -4,8 +4,6 @@ Such a sequence of steps is an *extension*. It depends only on which packets exi
 search in `updates` can share the lists among its states.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import NamedTuple
 

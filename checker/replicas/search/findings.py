@@ -4,8 +4,6 @@ Longer runs then need not be explored. The counts let the result say "incomplete
 views were ever compared. The file also has the accounting of faults, which both exhaustive searches share.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from operator import add, le, sub
 from typing import NamedTuple

@@ -6,8 +6,6 @@ protocol cannot be foreseen: one operation of three replicas may take for ever w
 each stage gets a budget of states, and is tried again when the budgets have grown.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace

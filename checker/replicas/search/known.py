@@ -12,8 +12,6 @@ A *wrong view* violates Convergence or StableReload; its *symptom* is that conte
 The features JUMP and VALUES mostly just prepare the data, so the rules tend to ignore them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Runs the exhaustive search that suits a replica, confirms its findings, and turns them into a result."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any

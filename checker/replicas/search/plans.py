@@ -5,8 +5,6 @@ answered, so that a program can play it all at once. A step that turns out to be
 receipt of an update that was not sent. So any part of a plan is a plan too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import count
 from string import ascii_letters

@@ -13,8 +13,6 @@ without an outcome. A runner that is sent `"picks": []` may answer with the pick
 protocols, and invariants, which need the views themselves.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterator, Sequence

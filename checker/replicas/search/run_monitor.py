@@ -5,8 +5,6 @@ so there they are compared only when nothing is in transit.
 A replica's `Knowledge` has the updates that it surely `has`, as a bit mask of the labels of their operations.
 """
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

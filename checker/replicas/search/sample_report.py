@@ -1,7 +1,5 @@
 """The result of a random search, and its text: a numbered list of the violations, the worst first."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace

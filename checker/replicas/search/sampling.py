@@ -12,8 +12,6 @@ nothing new has come for a while. It then prefers runs that lack one of the viol
 like any other, and leaves it out of the report. So the same seed and number of runs meet the same variants of that bug.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from math import inf

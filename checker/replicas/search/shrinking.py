@@ -9,8 +9,6 @@ That takes thousands of runs, and most failures repeat a bug that is known alrea
 `find_earlier_damage` show that with a few.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Set
 from itertools import combinations, permutations
 from typing import NamedTuple

@@ -5,8 +5,6 @@ not recur in a new process. A `Growth` has the stages that were `finished`, the 
 `violation`, and the one that a limit has `stopped`; a stage's own `stopped` is the reason for that.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any

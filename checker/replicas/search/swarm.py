@@ -5,8 +5,6 @@ that mix them all. `Swarm.draw` picks the features, and `_PlanWriter` the steps.
 for each plan, so that some plans are calm and others chaotic. The shares and rates are heuristics.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice

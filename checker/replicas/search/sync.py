@@ -8,8 +8,6 @@ Under causal delivery, a causal past counts only packets that are still in trans
 has 2 for the channel from P to Q, the two oldest packets there must leave before Q may receive it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from functools import partial

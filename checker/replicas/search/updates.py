@@ -11,8 +11,6 @@ same, causally complete updates (`Knowledge`). The next cuts come from one exten
 operation. Sets of updates and of packets are bit masks, with one bit for each operation (`_find_bit`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial, reduce
 from itertools import combinations, product

@@ -3,8 +3,6 @@
 A property that no run has put to the test is "incomplete".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from precede.checker.core.external import NO_FAILURE

@@ -4,8 +4,6 @@ The worker begins with the first size. When the main process needs the results, 
 The results are read in the order of the sizes, so they do not depend on who has taken which.
 """
 
-from __future__ import annotations
-
 import gc
 import pickle
 from collections.abc import Callable, Iterable, Iterator, Mapping

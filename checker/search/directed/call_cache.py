@@ -1,7 +1,5 @@
 """Memoises model calls for the sampler, the shrinker and the prover, whose random runs repeat the same calls."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any

@@ -3,8 +3,6 @@
 `find_violations` is the entry point. The rest of this file gives the result as text and as JSON.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Shrinks the run to an exception of a model or a property, with the reductions that shrink a violation."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from contextlib import suppress

@@ -5,8 +5,6 @@ names a message that does not exist. Its intent says "Q receives the packet of t
 `build_script` turns the events of a run into intents, and `replay_script` executes intents that may have been changed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

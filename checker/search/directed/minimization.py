@@ -6,8 +6,6 @@ for a shorter run within the same bound. Any violation that it finds is shrunk i
 without one, the run is *proved smallest*.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace

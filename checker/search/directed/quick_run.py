@@ -3,8 +3,6 @@
 It decides no verdict. A run with a violation or an unknown message is taken again with the reference semantics.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import reduce
 from operator import attrgetter, or_

@@ -4,8 +4,6 @@ A script is a run as a tuple of `Intent`s. A send and the receipts of its packet
 all intents with that id removes a message. A candidate need not be executable: replaying it skips impossible events.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from itertools import combinations, permutations

@@ -3,8 +3,6 @@
 Unlike `driver`, this keeps the problem's processes, so that a counterexample is a run within the bounds of the result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

@@ -14,8 +14,6 @@ transit. A lost message never arrives, and a copy of a duplicated message can st
 such a line lists only messages whose order the recorded run obeys.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

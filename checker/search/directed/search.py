@@ -1,7 +1,5 @@
 """The sampler: takes independent random runs (`walks`), and records the first violation of each property."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace

@@ -5,8 +5,6 @@ Each of the `REDUCTIONS` yields *candidates*: the script with one change, such a
 result is locally minimal: no single reduction makes it smaller. `minimization` explores whether any smaller run exists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace

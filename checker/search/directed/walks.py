@@ -9,8 +9,6 @@ or internal steps, every second run is *prompt*: each step that is not withheld 
 runs, and all runs with faults, draw a few `Moment`s, as PCT draws its change points (Burckhardt et al., ASPLOS 2010).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial

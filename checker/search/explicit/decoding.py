@@ -3,8 +3,6 @@
 Processes count from 1 in the decoded values.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from precede.checker.core.causal_past import LocalEvent, MessageId, Past, Sent

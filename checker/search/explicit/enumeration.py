@@ -1,7 +1,5 @@
 """Lists all reachable states, transitions or packets of a model as Python values, for comparisons and analyses."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 

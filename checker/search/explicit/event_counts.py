@@ -7,8 +7,6 @@ not count events as it goes; they are read off the causal pasts of the local sta
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import numpy as np

@@ -5,8 +5,6 @@ finds the culprit again. A state does not show the order of deliveries, so viola
 replay (`core.semantics.explanations`).
 """
 
-from __future__ import annotations
-
 from precede.checker.core.causal_past import MessageId, Past, Sent, format_message_id, required_on_copy
 from precede.checker.core.incarnations import can_refer_to
 from precede.checker.core.property_records.meanings import QUIESCENT, describe_copies

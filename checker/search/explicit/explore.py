@@ -9,8 +9,6 @@
 Minimality has four bits: a fact is missing or redundant, in a state or in a packet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

@@ -4,8 +4,6 @@ A state vector is sorted, but an event names a packet by its position on its cha
 in transit in the `order` of their transmission too.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable
 from itertools import count

@@ -8,8 +8,6 @@ caches the model's answer for their common model state, and then a `build_*` met
 Some missing pairs are model queries: calls of the model that a check or the coverage needs, and that yield no step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext
 from functools import partial

@@ -8,8 +8,6 @@ for semantic models: alternatives that differ only in the event that they depend
 (docs/internals/histories.md, "Semantic order").
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from precede.checker.core.bounds import Bounds

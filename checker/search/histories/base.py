@@ -1,7 +1,5 @@
 """The interface of the two kinds of closure, through which a check confirms and reports what they have found."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 
 import numpy as np

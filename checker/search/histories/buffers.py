@@ -12,8 +12,6 @@ declare that it is of this kind. Each step is inspected, and the first other one
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from functools import cached_property
 
 from precede.checker.core.limits import LimitMonitor

@@ -7,8 +7,6 @@ Say that P has sent x, y and z to Q. The model is first offered x. Only if it re
 the pairs are worked off in the order of how many packets ahead the model has not been asked about.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

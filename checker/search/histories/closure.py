@@ -5,8 +5,6 @@ yields new local states and packets, until nothing is new. Independent steps of 
 in both orders. The tables only grow, so what is new in a closure round is a range of numbers in each table.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from functools import cached_property, partial

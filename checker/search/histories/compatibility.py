@@ -7,8 +7,6 @@ gives its position in the chain, from 1.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from precede.checker.support.native.arrays import Int32s
 from precede.checker.support.native.kernels import kernel
 from .tables import Frontiers

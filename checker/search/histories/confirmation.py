@@ -11,8 +11,6 @@ labelled statement ran, changed a variable or waited; `calls.marks` counts the c
 confirm most marks. For each remaining one, a call that left it is picked, and its script explored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from dataclasses import replace

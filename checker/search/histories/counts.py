@@ -3,8 +3,6 @@
 A reduction that precede has chosen by itself must not change them. They are then computed back from the orbits.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from precede.checker.core.property_records import MINIMALITY

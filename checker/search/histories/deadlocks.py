@@ -11,8 +11,6 @@ the oldest packet can be received. The candidates come from the linked lists of 
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from precede.checker.support.native.arrays import Bytes, Int64s

@@ -8,8 +8,6 @@ or else "incomplete"; it is never "violated". There are two arguments, of which 
 - If all runs end, it holds if no combination of process states is stuck with an undelivered message (`deadlocks`).
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from precede.checker.core.limits import Aborted

@@ -5,8 +5,6 @@ in it is only reported once a real run shows it (`confirmation`). Light pasts ar
 leave a violation unconfirmed, the check starts again with full pasts. `explore_histories` is the entry point.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

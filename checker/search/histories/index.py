@@ -9,8 +9,6 @@ to it. They differ only in `transmission_pairing`, where every transmission is a
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Word

@@ -17,8 +17,6 @@ and the receiver's past the deliveries, so this needs no global state.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from precede.checker.support.native.arrays import Int32s, Int64s
 from precede.checker.support.native.kernels import inlined, kernel
 from ..explicit.states.enabled_actions import FIFO_DELIVERY

@@ -1,7 +1,5 @@
 """Lets the workers call the model for the next batches of receipts, while this process builds the steps of one."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator
 from functools import partial

@@ -13,8 +13,6 @@ added up where their order must not matter, since a permutation changes that ord
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from enum import StrEnum
 from itertools import permutations
 from typing import NamedTuple

@@ -8,8 +8,6 @@ rotation generate all permutations.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

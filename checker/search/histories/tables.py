@@ -8,8 +8,6 @@ Lists are linked: each item points to the next (`rest`), and 0 ends a list.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import NamedTuple, Protocol
 

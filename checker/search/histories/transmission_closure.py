@@ -9,8 +9,6 @@ For example, Q acknowledges two messages of P with equal packets. These are one 
 a node of P can tell that it has received one and still awaits the other.
 """
 
-from __future__ import annotations
-
 from copy import copy
 from typing import Any
 

@@ -10,8 +10,6 @@ charged for losing x (`lose_parcels_ahead`).
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from precede.checker.support.native.arrays import Int32s, Int64s
 from precede.checker.support.native.kernels import inlined, kernel
 from ..explicit.states.enabled_actions import FIFO_DELIVERY, UNORDERED

@@ -11,8 +11,6 @@ transmission, so the older nodes can meet it only in the second way.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from precede.checker.support.native.kernels import kernel
 from .compatibility import count_joint_sends
 from .index import add_frontier, find_frontier, find_frontier_with, link_coexisting

@@ -10,8 +10,6 @@ so that the shortest can be tried first.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 import numpy as np
 
 from precede.checker.support.native.arrays import Int32s

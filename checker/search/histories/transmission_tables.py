@@ -1,7 +1,5 @@
 """The tables of `TransmissionClosure`, laid out as in `explicit.storage.tables`."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

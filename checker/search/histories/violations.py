@@ -10,8 +10,6 @@ are probably the shortest.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

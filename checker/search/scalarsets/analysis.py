@@ -4,8 +4,6 @@ It runs the model's methods on sorts: abstract values such as PROCESS, NUMBER, o
 the states and packets grow with each pass, until they cover all that the model can produce.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

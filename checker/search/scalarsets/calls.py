@@ -4,8 +4,6 @@ A call such as `self.merge(state, packet.sender)` is inlined: the body of `merge
 these arguments. NOTHING is the result of code that never returns.
 """
 
-from __future__ import annotations
-
 import ast
 import dataclasses
 from collections import deque

@@ -4,8 +4,6 @@ The analysis interprets a model's source, and would overlook a user's `__eq__`, 
 in for a field. The entry points, `list_plain_fields` and `require_plain_model`, raise NotEstablished for such a class.
 """
 
-from __future__ import annotations
-
 import ast
 from abc import ABCMeta
 from collections.abc import Iterable

@@ -4,8 +4,6 @@ For example, `packet.sender - 1` has the sort INDEX, and `{k for k in message.de
 (see `sorts`). Attributes and calls are left to the layer above, `calls`.
 """
 
-from __future__ import annotations
-
 import ast
 from abc import ABC, abstractmethod
 from collections.abc import Hashable

@@ -3,8 +3,6 @@
 Variables hold `sorts`. Each function here raises NotEstablished for code that the analysis does not cover.
 """
 
-from __future__ import annotations
-
 import ast
 from contextlib import suppress
 from inspect import CO_ASYNC_GENERATOR, CO_COROUTINE, CO_VARARGS, CO_VARKEYWORDS

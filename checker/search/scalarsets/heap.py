@@ -8,8 +8,6 @@ cells are merged as soon as one variable may refer to either (Steensgaard's alia
 grows, so a pass over the model that changes no cell has seen all that any object can hold.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from dataclasses import replace
 from functools import reduce

@@ -5,8 +5,6 @@ For example, `sorted(dests)` gives a list of processes whose order must not be u
 Each `case` matches the function's name, the sorts of its positional arguments, and the names of its keywords.
 """
 
-from __future__ import annotations
-
 import builtins
 import copy
 import dataclasses

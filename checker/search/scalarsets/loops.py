@@ -15,8 +15,6 @@ An object that an iteration has created itself is exempt. A loop that may end ea
 able to raise: otherwise the order would decide whether it raises or ends first.
 """
 
-from __future__ import annotations
-
 import ast
 import math
 from collections.abc import Hashable, Iterator

@@ -7,8 +7,6 @@ gives a NUMBER (Booleans count as such), while `p < q` raises NotEstablished.
 The `mode` of an access is READ, the name of an update that commutes with its like (such as "add"), or else None.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import deque
 from collections.abc import Hashable

@@ -5,8 +5,6 @@ finds the updates that do (`total += x`), and the subscripts that differ in each
 over k). It also derives a comprehension's `Trait`s: what is known of its items, such as that they are DISTINCT.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter, defaultdict
 from collections.abc import Hashable

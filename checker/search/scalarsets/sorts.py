@@ -5,8 +5,6 @@ to the same value of the second: a number is equal, a process is renamed, and a 
 an order that its traits describe. An operation is allowed only if related operands give related results.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import Flag, auto
 from types import BuiltinFunctionType, FunctionType, ModuleType, NoneType

@@ -8,8 +8,6 @@ A renaming may reorder a loop, unless it is ordered. So from one iteration to th
 accumulators: variables that it changes by updates that commute, such as `total += x`.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Hashable
 from contextlib import suppress

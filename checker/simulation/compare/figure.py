@@ -1,7 +1,5 @@
 """Plot a comparison: panels for bytes, latency and memory, with one row of panels for each mean delay."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Sequence
 from typing import Any

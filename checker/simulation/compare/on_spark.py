@@ -1,7 +1,5 @@
 """Execute the runs of a comparison on Spark, in the job of the papers' studies. Each run is one task."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -4,8 +4,6 @@ A `Task` is one simulation, by the Python model or by its faster kernel, and yie
 built-in models are cached in a folder.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import math

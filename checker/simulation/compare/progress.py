@@ -1,7 +1,5 @@
 """The progress line of a comparison, with the time left as estimated from the runs so far."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Sequence

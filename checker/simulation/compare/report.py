@@ -4,8 +4,6 @@
 simulations (`plan`), `run` executes them, and the other methods present their means over seeds (`summary`).
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress

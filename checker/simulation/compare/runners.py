@@ -9,8 +9,6 @@ Sizes come in two measures: as the model declares them, and as estimated from th
 second exists for every model.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections import deque

@@ -5,8 +5,6 @@ of `COLUMNS`, and counts of wrong deliveries. A run is `cut_off` if the model se
 is the factor by which its costs rose from its first half to its second.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 from collections import Counter

@@ -9,8 +9,6 @@ tracks the real order: a wait is false once all messages that must precede the c
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -10,8 +10,6 @@ event loop reports each send and delivery here, and asks `is_deliverable` of eac
 Process `i` sends message `m`, and `j` delivers it; `c` is a copy, and `cell` the row that `m` borrows while in transit.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

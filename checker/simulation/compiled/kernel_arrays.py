@@ -3,8 +3,6 @@
 A *bit set* of processes is a vector of 64-bit words: process d is bit d % 64 of word d // 64.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

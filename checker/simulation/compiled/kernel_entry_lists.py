@@ -16,8 +16,6 @@ The labels SND and RCV are steps of KS, and S and R of Jang.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

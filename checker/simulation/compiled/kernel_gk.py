@@ -8,8 +8,6 @@ dependent send moves them into PREV.
 `kernel_interface` describes the functions that are registered here, and their parameters `i`, `j`, `m` and `cell`.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -4,8 +4,6 @@ Kernels have no methods. So an algorithm is a named tuple of arrays, and `regist
 in place. The loop calls `send(state, ...)`, and the compiler selects the function by the class of `state`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

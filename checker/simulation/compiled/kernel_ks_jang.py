@@ -12,8 +12,6 @@ a member of some D, and an entry is *filled* if D is not empty. A copy leaves ou
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

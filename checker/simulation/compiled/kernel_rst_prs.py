@@ -9,8 +9,6 @@ Matrices are indexed by destination first, so that compared values are adjacent 
 `kernel_interface` describes the functions that are registered here, and their parameters `i`, `j`, `m` and `cell`.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -9,8 +9,6 @@ than K entries, the process sends a signal to the process with the fullest colum
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

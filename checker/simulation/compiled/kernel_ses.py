@@ -6,8 +6,6 @@ carries them all, and waits until its receiver's clock has reached the vector fo
 `kernel_interface` describes the functions that are registered here, and their parameters `i`, `j`, `m` and `cell`.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -8,8 +8,6 @@ one overflows:
 - `signals`: its control messages in the whole run.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager

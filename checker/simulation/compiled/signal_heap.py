@@ -2,8 +2,6 @@
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from precede.checker.support.native.arrays import Floats, Int64s

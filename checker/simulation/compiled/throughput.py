@@ -3,8 +3,6 @@
 Each algorithm is timed with unicasts and with multicasts, for each number of processes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 

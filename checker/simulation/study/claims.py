@@ -8,8 +8,6 @@ single seed gives no interval, so it decides nothing.
 PRS is our reconstruction. If the rows have it in two readings, a claim gets the verdict that favours the authors.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial

@@ -6,8 +6,6 @@ A study has hundreds of independent points, each with a `key` that names its res
 workers return the rows, and the driver writes them. So an interrupted study resumes with the missing points.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections import deque

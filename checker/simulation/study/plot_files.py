@@ -1,7 +1,5 @@
 """Marks the plots that precede writes, and tells them from those that a user has made with Matplotlib."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from precede.checker.support.output_kinds import PLOT, PLOTTED_VALUES, UNMARKED_PLOT, Kind

@@ -5,8 +5,6 @@ Ito's, which colour-blind readers can distinguish; markers and dashes differ too
 every panel.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 from textwrap import wrap

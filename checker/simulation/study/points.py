@@ -4,8 +4,6 @@ A study lists its points, Spark runs each with `run_point`, and the resulting ro
 a file that is named by the point's `key`. Points travel to Spark's workers as dicts (`as_dict`, `point_from_dict`).
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import time

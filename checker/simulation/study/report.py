@@ -4,8 +4,6 @@ The claims are what Jang et al. say of their figures. They are evaluated for eac
 prs. In the latter, a group is one PRS form: a choice of readings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

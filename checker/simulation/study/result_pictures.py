@@ -6,8 +6,6 @@ picture is narrow enough for a phone, and has its own white background, so that 
 This is a tool for maintainers; no command calls it.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -11,8 +11,6 @@
 Titles begin with the id of the paper's claim or ambiguity that the table is about, such as C-SA-FW1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import product
 from typing import NamedTuple

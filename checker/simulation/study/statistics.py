@@ -4,8 +4,6 @@ A derived metric combines several columns of one row, and is None if one was not
 algorithm RST, which attaches n^2 counters of 4 bytes, for n processes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from itertools import pairwise
 from typing import Any, NamedTuple

@@ -12,8 +12,6 @@ Each is named after an algorithm for causal order in `models/`:
 A run's length is counted in the copies that each process receives, and *scale* 1 is the length in Jang's paper.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from itertools import product

@@ -1,7 +1,5 @@
 """The output folder of a study, which stores its settings for resuming, evaluating and plotting it later."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from dataclasses import replace

@@ -3,8 +3,6 @@
 Most plots show the control information of a copy against the number n of processes. `where` selects rows by column.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from itertools import product

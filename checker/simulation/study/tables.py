@@ -6,8 +6,6 @@ measure is null.
 The texts in `COLUMNS` are stored with the schema, for users who query the table.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any

@@ -6,8 +6,6 @@ CAST(1 AS INTEGER))`, of type INTEGER, with the column name `(sent + 1)` that Sp
 Each `require` states a condition under which both systems agree. If it fails, the query is left to Spark.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, NamedTuple

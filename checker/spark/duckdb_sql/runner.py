@@ -4,8 +4,6 @@ Each stored table becomes a `Relation`, a DuckDB query over the files of the com
 the user's query.
 """
 
-from __future__ import annotations
-
 from importlib.util import find_spec
 from pathlib import Path
 

@@ -7,8 +7,6 @@ Each `require` states a condition under which both systems agree. If it fails, t
 happens if a node of SQLGlot's tree has a child that `node_args`, `only_child` or `allow_only` does not name.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 from collections.abc import Iterator

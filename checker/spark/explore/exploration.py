@@ -4,8 +4,6 @@
 algorithm), and turns the violations found into verdicts with counterexamples.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager, ExitStack
 from functools import partial

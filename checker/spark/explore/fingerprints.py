@@ -12,8 +12,6 @@ in which packets are stored does not matter.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections import Counter

@@ -10,8 +10,6 @@ Each level is committed atomically:
     .next/                a new exploration that will replace this one (see `resuming`)
 """
 
-from __future__ import annotations
-
 import json
 from contextlib import ExitStack, closing, suppress
 from dataclasses import asdict, dataclass

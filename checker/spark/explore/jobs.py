@@ -3,8 +3,6 @@
 A *share* is the input of one task. While a job runs, a second thread watches the limits, and reports progress.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress

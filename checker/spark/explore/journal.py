@@ -5,8 +5,6 @@ without loading any Python object from disk. This module converts the batches of
 and checks them against the `StateSpace`, since a folder may be damaged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 

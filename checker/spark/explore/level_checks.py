@@ -5,8 +5,6 @@ folder of the same name, write there, and still report success. The search would
 "holds". So the driver compares the counts that the workers report with the files that it finds.
 """
 
-from __future__ import annotations
-
 import pyarrow.parquet as pq
 
 from precede.checker.support.errors import EnvironmentProblem

@@ -3,8 +3,6 @@
 A task reads some files of a level, and gets a *context*, from which it opens the driver's tables of local steps.
 """
 
-from __future__ import annotations
-
 import math
 import uuid
 from collections.abc import Callable, Iterable

@@ -6,8 +6,6 @@ level. `tables.TABLES` describes the columns. In the `StateSpace`, each kind of 
 which the first `size[0]` entries are in use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -4,8 +4,6 @@ The versions before 0.6.0 could store states that no run reaches, count the labe
 states without noticing. Their folders answer queries, but an exploration computes their levels again.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

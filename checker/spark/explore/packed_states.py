@@ -8,8 +8,6 @@ again. For example, the entries `2, 7, 9, 2, 7, 8, 2, 7, 9, -2, 7, 8` give one n
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Rebuilds the run to a stored state. States store no parents, so each earlier level is searched for a predecessor."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import NamedTuple

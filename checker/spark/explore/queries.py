@@ -3,8 +3,6 @@
 Only the committed levels count. `duckdb_sql` answers the simpler queries without Spark.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 import json

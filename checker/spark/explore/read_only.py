@@ -4,8 +4,6 @@ Spark runs a command as soon as it gets one, so the text decides. The searches b
 they may refuse a harmless query, but no quotation can hide anything from them.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

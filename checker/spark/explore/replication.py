@@ -7,8 +7,6 @@ worker's `Replica` applies all updates in order. For small levels the driver doe
 A table is a named tuple of parallel arrays, of which the first `size[0]` entries are in use.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import numpy as np

@@ -3,8 +3,6 @@
 A finished search of the user's code is never reused. An unfinished one is resumed if the user's files are unchanged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field

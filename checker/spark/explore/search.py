@@ -9,8 +9,6 @@ and becomes 9". Workers compute successors by look-up alone, so one level takes 
 4. The driver commits the new level to the folder.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 import pyarrow as pa

@@ -7,8 +7,6 @@ States that share their *newest* local state (the one with the highest number) s
 stored side by side, so that the next expansion finds their steps in the processor's cache.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple

@@ -6,8 +6,6 @@ numbers of the packets in transit, padded with zeros.
 Stored numbers are validated, since the compiled code does not check its indices.
 """
 
-from __future__ import annotations
-
 from typing import Protocol
 
 import numpy as np

@@ -5,8 +5,6 @@ model's other alternatives; a negative code stands in its place if the event can
 each alternative, and one for each such code.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

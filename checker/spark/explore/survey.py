@@ -4,8 +4,6 @@ For example, a survey with the pair (7, 3) asks the driver what local state 7 do
 are merged so that the result does not depend on how the states were dealt out to the tasks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 

@@ -7,8 +7,6 @@ Every table also has a column `level`. For `states`, it is the distance from the
 is the level whose expansion produced the row.
 """
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@ Workers never call the model: they look its steps up in a replica of the driver'
 outside the task, so Spark may safely repeat one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 

@@ -9,8 +9,6 @@ keeps the version, and its type is then `Added[...]`. Removing a field, or chang
 Traces of older versions can still be read.
 """
 
-from __future__ import annotations
-
 from .analyses import ABLATION, ASSUMPTIONS, AUDIT_BENCH, BENCH, COMPARE, GROWTH, LIBRARY_BENCH, SILENCE, SIZES
 from .audit import AUDIT, FOLLOWED_AUDIT, SEQUENCE_AUDIT
 from .common import Format

@@ -1,7 +1,5 @@
 """The JSON formats of the commands that measure and compare: `bench`, `ablate`, `assumptions`, `compare` and others."""
 
-from __future__ import annotations
-
 from typing import Literal, NotRequired
 
 from .common import (

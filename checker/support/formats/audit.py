@@ -1,7 +1,5 @@
 """The JSON formats of `precede audit`: of sends and deliveries, of --sequence, and of --follow."""
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from .common import RESTRICTION_FIELDS, Fields, Format, nest_fields

@@ -1,7 +1,5 @@
 """The class `Format`, which declares one kind of JSON document, and groups of fields that several formats share."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Literal, NotRequired, get_origin

@@ -7,8 +7,6 @@ present, unless its type is `NotRequired[T]` or `Added[T]`.
 So `{"steps": (list, "..."), "steps[].label": (str, "...")}` becomes the schema of an object with an array of objects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from types import NoneType, UnionType
 from typing import Annotated, Any, Literal, NotRequired, TypeVar, Union, get_args, get_origin

@@ -5,8 +5,6 @@
 - `MINIMAL` is for `minimal` of a model that declares its facts, and `MINIMAL_HEADER` for that of any other.
 """
 
-from __future__ import annotations
-
 from typing import Literal
 
 from .common import (

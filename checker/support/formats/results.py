@@ -1,7 +1,5 @@
 """The JSON formats of `precede check` (`RESULT`, `SEEK`), `precede trace shrink`, `precede demo` and `precede list`."""
 
-from __future__ import annotations
-
 from typing import Literal, NotRequired
 
 from .common import (

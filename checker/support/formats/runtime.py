@@ -1,7 +1,5 @@
 """The JSON formats of the two commands that run a model over TCP, with the library `precede.runtime`."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from .common import RESTRICTION_FIELDS, Format

@@ -5,8 +5,6 @@ only if the format's version was raised, because readers of that version may rel
 checkers which fields a result has.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator, Mapping

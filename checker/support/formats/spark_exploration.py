@@ -5,8 +5,6 @@ is the file that marks one level as finished: the states at one depth of the bre
 result of SQL on these tables.
 """
 
-from __future__ import annotations
-
 from typing import Any, NotRequired
 
 from .common import BOUNDS_FIELDS, DIGEST_FIELD, MODEL_FIELDS, Format

@@ -1,7 +1,5 @@
 """The JSON formats of `precede study`, which simulates algorithms under random traffic to measure their costs."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from .common import MODEL_FIELDS, RESTRICTION_FIELDS, Format

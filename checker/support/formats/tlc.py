@@ -8,8 +8,6 @@
 - `RUNS` is for `precede tlc --all`, which repeats the runs that the manifest lists with their expected results.
 """
 
-from __future__ import annotations
-
 from typing import Literal, NotRequired
 
 from .common import (

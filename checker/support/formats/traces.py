@@ -4,8 +4,6 @@ A trace has the model and its bounds, the initial state of each process, and the
 it transmits, the messages that it delivers, and the new states.
 """
 
-from __future__ import annotations
-
 from typing import Any, Literal, NotRequired
 
 from .common import BOUNDS_FIELDS, DIGEST_FIELD, REPLICA_BOUNDS_FIELDS, RESTRICTION_FIELDS, Fields, Format

@@ -1,7 +1,5 @@
 """The JSON format of `precede claims`, which decides whether the statements of the modelled papers are true."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from .common import Format

@@ -9,8 +9,6 @@ annotations, both in a kernel and where it is called. An array's type gives its 
   error `no-any-return`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, ParamSpec, Protocol, TypeVar
 

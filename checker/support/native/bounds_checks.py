@@ -9,8 +9,6 @@ Numba does not know our `Kernel` objects, nor the helpers that kernels call: `fl
 these globals replaced.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from types import FunctionType

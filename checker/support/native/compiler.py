@@ -7,8 +7,6 @@ that has each number, and each array's data address and shape. The kernel reads 
 results are written to `results`, one word each.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -7,8 +7,6 @@ A file has a line with a checksum, a line of JSON with the kernel's name and res
 appears by an atomic rename. A damaged one counts as missing, and is replaced.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

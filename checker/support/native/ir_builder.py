@@ -15,8 +15,6 @@ modulo 64. A negative index counts from the end. Numba rounds uint64 and a signe
 here they are compared exactly, and have no common type.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ code from `disk_cache`. With `PRECEDE_KERNELS=python`, and where LLVM does not w
 (`python_mode`).
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

@@ -4,8 +4,6 @@ The code runs on every processor of this architecture, so a cache that was fille
 llvmlite is imported late, because precede also works without it (`LLVMFailure`).
 """
 
-from __future__ import annotations
-
 import ctypes
 import struct
 from array import array

@@ -9,8 +9,6 @@ Two differences remain, and kernels must not rely on either: arithmetic on two s
 result is stored or cast, and a division by zero or an index out of range raises an error.
 """
 
-from __future__ import annotations
-
 import operator
 from array import array
 from collections.abc import Callable, Iterator

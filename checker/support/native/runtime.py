@@ -8,8 +8,6 @@ passed as it is, a float as its bits, and a tuple as its items in order. An arra
 object, where the code finds the data and the shape (`DATA_OFFSET`).
 """
 
-from __future__ import annotations
-
 import os
 import struct
 import threading

@@ -5,8 +5,6 @@ that they use, the types of the arguments, the compiler, and the kind of system.
 comment also causes a compilation; in return no change can be overlooked.
 """
 
-from __future__ import annotations
-
 import hashlib
 from functools import cache
 from pathlib import Path

@@ -15,8 +15,6 @@ from which control came.
 The subset of Python is frozen: it does not grow (docs/internals/explicit-engine.md says why).
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import math

@@ -7,8 +7,6 @@ receiver would accept it. An item `s_` of `past[i].sent` is a sent message, `s_.
 Bound names end in an underscore, so that they cannot clash with the model's variables.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container
 

@@ -13,8 +13,6 @@ CONTROL is the control information of a packet. A shape is the type of a stored 
 formulas for the next state.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ One check starts TLC several times. The archive is Java's own feature (JEP 350, 
 fits the jar, and starts in the usual way if it does not.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import stat

@@ -4,8 +4,6 @@ A configuration (a .cfg file) is a series of keywords, each followed by its entr
 Safe`. An edit overwrites the old entry with spaces, and appends the new one.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from itertools import accumulate, pairwise

@@ -1,7 +1,5 @@
 """Parses and formats the counts of TLC's option -coverage: how often each action of a specification was taken."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence

@@ -6,8 +6,6 @@ them. No text of a specification shows this. So precede does what the makers' fi
 that comes before the jar on the class path: a look-up no longer enlarges the table. Insertions still keep room in it.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

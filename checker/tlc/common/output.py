@@ -10,8 +10,6 @@ The codes are those of TLC's class tlc2.output.EC; they are the same from versio
 `plain_output` splits output without -tool into the same messages.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable

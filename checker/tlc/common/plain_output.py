@@ -4,8 +4,6 @@ The sentences are those of TLC's class tlc2.output.MP, in the builds of January 
 the output of `Print` cannot be told from a message that precede does not know, so both are skipped.
 """
 
-from __future__ import annotations
-
 import re
 
 from . import output as codes

@@ -3,8 +3,6 @@
 Java is killed at the time limit, on Ctrl-C and on SIGTERM, and it ends with precede (`support/subprocesses.py`).
 """
 
-from __future__ import annotations
-
 import os
 import re
 import threading

@@ -3,8 +3,6 @@
 Only its standard output passes through precede, byte for byte and at once. A copy of it is parsed.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

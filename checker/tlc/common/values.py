@@ -10,8 +10,6 @@ TLC's syntax and the Python types:
     ann, Nat, SUBSET Nat              Symbol: any other model value, or what TLC prints without enumerating it
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

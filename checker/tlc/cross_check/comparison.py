@@ -5,8 +5,6 @@ processes. Processes are then TLA+ model values (p1, p2, ...), which can be told
 precede's states they are plain numbers. So those stay unreduced, and must equal all permutations of TLC's states.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, lru_cache

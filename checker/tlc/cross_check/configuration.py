@@ -4,8 +4,6 @@ The bounds of the problem become constants of the module in `SPEC_MODULES`, and 
 readings. Each property or claim becomes one or more invariants, or an action property.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from importlib import resources

@@ -4,8 +4,6 @@ The built-in specifications are in tla/, and global tables say which belongs to 
 other modules into those tables for a while, so that the rest of this package treats them like built-in ones.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress

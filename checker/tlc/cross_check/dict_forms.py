@@ -6,8 +6,6 @@ function, and never a set. Both forms have the same information, so the choice c
 A *path* names a part of a state: its variable, then an argument for each function and `MEMBER` for each set.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from ..common.values import Function, Value, function

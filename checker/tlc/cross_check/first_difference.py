@@ -5,8 +5,6 @@ step that only one side has is then paired with the other side's step for the sa
 after the two are compared down to their smallest parts, such as `clock[2][1]`; sequences count from 1 on both sides.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from itertools import pairwise

@@ -10,8 +10,6 @@ compared and reported, and precede knows how many states TLC has to find. By def
 that bound.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

@@ -6,8 +6,6 @@ counterexample. Running this module writes a .cfg file for each entry into `tla/
 the size "generated" has no file there: its module is translated from the Python model for each run.
 """
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """`precede tlc --all`: runs the entries of tla/manifest.toml, and checks that TLC, precede and the manifest agree."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -19,8 +19,6 @@ the process's own id (the first field of a model state) and, for a direct model,
 of its message.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import lru_cache
 from typing import Any

@@ -1,7 +1,5 @@
 """The outcome of `precede tlc` for a model: its verdict, its report and its JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace

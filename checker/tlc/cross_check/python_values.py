@@ -3,8 +3,6 @@
 `map_value` follows the hand-written specifications, and `map_model_value` those that are generated from a model's code.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from dataclasses import fields, is_dataclass
 from enum import Enum

@@ -4,8 +4,6 @@ To show TLC's list of states as a run of precede, and to confirm it, each enable
 until one gives TLC's next state. The result is a schedule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 

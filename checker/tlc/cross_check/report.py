@@ -3,8 +3,6 @@
 Each function returns lines for `precede tlc MODEL` to print.
 """
 
-from __future__ import annotations
-
 from rich.text import Text
 
 from precede.checker.core.bounds import Bounds

@@ -1,7 +1,5 @@
 """The result of TLC on the TLA+ specification of a model, in precede's verdicts, counts and exit codes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple

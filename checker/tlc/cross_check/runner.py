@@ -3,8 +3,6 @@
 `precede tlc MODEL` calls `run_tlc` to get a second, independent answer for the same bounds and properties.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path

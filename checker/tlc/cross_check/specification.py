@@ -1,7 +1,5 @@
 """The TLA+ modules of a model, which come with precede (in tla/), are generated from it, or are the user's own."""
 
-from __future__ import annotations
-
 import re
 import threading
 from collections.abc import Iterator, Mapping, Sequence

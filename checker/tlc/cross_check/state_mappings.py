@@ -9,8 +9,6 @@ A function that maps control information or a signal also gets the number of `pr
 Variables such as LOG, CI and DLV keep the names from the papers, and each model in `precede.models` explains its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Any

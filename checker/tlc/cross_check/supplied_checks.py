@@ -4,8 +4,6 @@ Unlike a built-in module, the user's may draw random values, so that TLC misses 
 version of TLC evaluates wrongly.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

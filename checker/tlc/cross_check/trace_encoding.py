@@ -10,8 +10,6 @@ Each large value is written once, as a named definition, and a set that differs 
 that difference (`ValueWriter`).
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator
 from functools import lru_cache

@@ -6,8 +6,6 @@ specification allows the run, and otherwise their number tells which step it ref
 steps from the state before that one, to explain the difference.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path

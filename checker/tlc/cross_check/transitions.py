@@ -7,8 +7,6 @@ precede's actions are Send, SendAndDeliverOwn, Receive, ReceiveSignal, Internal 
 specification has another name for one (`StateMapping.actions`).
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Iterable, Iterator

@@ -6,8 +6,6 @@ loses, and `find_unmatched_paths` those that only one of the two resulting sets 
 A *field path* names a part: a variable, then the fields of nested TLA+ records, as in `network.control.clock`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Any

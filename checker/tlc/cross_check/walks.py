@@ -3,8 +3,6 @@
 A comparison of all states ends at a few sends. Walks reach the longer runs in which logs are merged and purged.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from pathlib import Path

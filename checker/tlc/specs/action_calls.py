@@ -10,8 +10,6 @@ these are Next, which only chooses between Send and Receive; Send, which assigns
 Receive; and the helper Post.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field

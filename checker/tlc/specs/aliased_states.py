@@ -8,8 +8,6 @@ under their names. The explanation and the probe searches need the true states. 
 3. `restore_alias` puts the user's records back, for display.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

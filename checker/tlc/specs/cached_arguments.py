@@ -9,8 +9,6 @@ suspect, whatever the operators do, and is settled by a search for which TLC's c
 can make a recursion exponential, so calls that only compute a value, as in `total' = Sum(balance')`, are left out.
 """
 
-from __future__ import annotations
-
 from .checked_formulas import BEHAVIOUR, STANDARD_MODULES, CheckedFormulas
 from .syntax_tree import DEFINITION, Level, Node
 

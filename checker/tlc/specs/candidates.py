@@ -1,7 +1,5 @@
 """Finds what a module without a configuration may mean as its specification, and as its invariants."""
 
-from __future__ import annotations
-
 from .checked_formulas import BEHAVIOUR, CheckedFormulas
 from .syntax_tree import Level, Node
 from .value_flow import PREDICATES

@@ -8,8 +8,6 @@ The walk follows definitions, operators that are passed as arguments, the substi
 (`A <- B`) of the configuration. It does not enter a definition or a substitution that nothing uses.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from functools import cached_property

@@ -4,8 +4,6 @@ With -recover, TLC does not look at those states again. They may have violated a
 checked for another one. So a checkpoint gets a digest of the search that made it, as long as that has found nothing.
 """
 
-from __future__ import annotations
-
 import hashlib
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Names the cause of those evaluation errors for which TLC's own words mislead, or give no line."""
 
-from __future__ import annotations
-
 import re
 
 from precede.checker.support.progress import join_with_and

@@ -4,8 +4,6 @@ Both need further runs of TLC (`explanation`, `step_probes`). A part that cannot
 says so. Only `PropertyTrue` changes the verdict.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 from concurrent.futures import Executor, Future

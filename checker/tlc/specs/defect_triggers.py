@@ -4,8 +4,6 @@ Each `find_` function serves one row of that table. It may find too much, which 
 its rewriting is sure.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Nothing here changes what TLC does. `TlcCommandLine` only finds the jar, and rea
 what was checked. `check_answer` does with the answer what `spec_runner` does with that of its own search.
 """
 
-from __future__ import annotations
-
 import glob
 import operator
 import os

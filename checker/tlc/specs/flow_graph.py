@@ -3,8 +3,6 @@
 A walk from each start would take quadratic time, which is minutes for a large specification.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator
 

@@ -4,8 +4,6 @@
 avoided, the verdict is "incomplete". The numbers are those of issues in github.com/tlaplus/tlaplus.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import NamedTuple

@@ -5,8 +5,6 @@ every finite run can then be extended to a fair behaviour (Lamport, Specifying S
 "implies" is syntactic, and says no in case of doubt.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

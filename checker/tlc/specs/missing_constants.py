@@ -3,8 +3,6 @@ r"""Names all constants to which a configuration gives no value, and proposes va
 The proposals are guesses from how the text uses a constant: `N = 2` after `1..N`, `Ids = {i1, i2}` after `\in Ids`.
 """
 
-from __future__ import annotations
-
 import re
 from itertools import pairwise
 from pathlib import Path

@@ -6,8 +6,6 @@ reports "incomplete" with the reason that `explain_nondeterminism` gives.
 `TLCGet("name")` reads a setting or a statistic of the search, such as "level", the depth of the current state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from .checked_formulas import BEHAVIOUR, PROPERTIES, CheckedFormulas

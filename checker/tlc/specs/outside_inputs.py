@@ -1,7 +1,5 @@
 """Finds what a specification reads besides its modules: data files, environment variables and Java code."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

@@ -8,8 +8,6 @@ The checksums in BEGIN TRANSLATION do not serve: many files have none, they depe
 of a `--fair algorithm` is always the same.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

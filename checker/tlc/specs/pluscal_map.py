@@ -5,8 +5,6 @@ That program is compiled when it is first needed. A Java without a compiler leav
 action after its label, or after its process if that has only one label.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator

@@ -6,8 +6,6 @@ procedure that merely uses one of them (tlaplus/tlaplus#178). Until November 202
 everywhere but in `call P(); goto L` (tlaplus/tlaplus#1524).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import groupby

@@ -17,8 +17,6 @@ first, each with all that follows it. So `push \/ (pop /\ FALSE)` keeps the regi
 branch.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

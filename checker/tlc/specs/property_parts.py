@@ -5,8 +5,6 @@ A formula without `[]` or `<>` speaks of the first state of a behaviour only. Th
 grows. `spec_evidence` uses the parts to refuse such an empty "holds".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from enum import Enum, auto

@@ -1,7 +1,5 @@
 """`precede tlc FILE.tla --possible`: answers each question by a search with its negation as the only invariant."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from copy import copy
 from dataclasses import dataclass, fields, replace

@@ -8,8 +8,6 @@ After a search without an error, `spec_runner` calls `find_doubts`, and searches
 A SYMMETRY is always doubted.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress

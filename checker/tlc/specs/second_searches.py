@@ -1,7 +1,5 @@
 """The searches that test the answer of the first: without a defect of TLC, a reduction, or a guess of precede."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

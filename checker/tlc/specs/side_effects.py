@@ -5,8 +5,6 @@ files, whose names it may compute. In these runs, the operators of TLC and the C
 nothing.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

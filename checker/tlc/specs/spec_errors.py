@@ -6,8 +6,6 @@ and adds a remedy where one is known. A location (`place`) is file:line, or for 
 behind it.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

@@ -8,8 +8,6 @@ Where TLC's own numbers do not tell, a *probe search* does: a further search wit
 TLC finds no violation even of a liveness property that is always false, then there is no infinite behaviour to check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Reads from TLC's output what has failed in a user's specification, and where. `spec_errors` words the errors."""
 
-from __future__ import annotations
-
 import re
 
 from precede.checker.support.errors import ConfigurationError, MissingDownload, SpecificationError

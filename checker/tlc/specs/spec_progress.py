@@ -1,7 +1,5 @@
 """Shows how far a check with TLC has come: TLC's counts, and its answer once that is known."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable

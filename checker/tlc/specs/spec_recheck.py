@@ -7,8 +7,6 @@ violated, and print no run to a failed assertion.
 Each function here edits a copy of the user's `Search`, and lets `tools` run it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

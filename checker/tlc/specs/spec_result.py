@@ -1,7 +1,5 @@
 """The result of TLC on a user's specification: the verdict, the counts and the counterexample."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from pathlib import Path

@@ -16,8 +16,6 @@ This is `precede tlc FILE.tla`. TLC's own answer is not always enough, so one ch
 each search has found, and `counterexamples` builds the run of a violation, which is announced before it is explained.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from concurrent.futures import Executor, ThreadPoolExecutor
 from dataclasses import replace

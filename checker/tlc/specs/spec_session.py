@@ -3,8 +3,6 @@
 So that the verdict comes little later than TLC's own, the parser and the PlusCal translator run beside that search.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Callable, Sequence

@@ -4,8 +4,6 @@ Options such as --constant and --invariant override the user's file. A configura
 values, so an expression in an option or in the file becomes a new definition in the workspace.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

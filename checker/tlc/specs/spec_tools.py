@@ -4,8 +4,6 @@ One check may run TLC several times, on edited copies, to test its first answer.
 them within the user's one time limit, which counts from the start of the check.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Sequence

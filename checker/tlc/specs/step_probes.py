@@ -11,8 +11,6 @@ Nothing here affects the verdict. If TLC cannot repeat a step, a note says so, a
 that are never removed then get no diagram, in which they would seem to be still in transit.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence

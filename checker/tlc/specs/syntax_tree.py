@@ -7,8 +7,6 @@ So `x + 1` is an OpApplNode whose operator refers to the definition of +, and wh
 refers to the declaration of x.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator

@@ -4,8 +4,6 @@ Each is mapped to an option of precede (`translate_option`), or passed on (`Pass
 follow `handleParameters` of the class tlc2.TLC, in the builds of January 2020 and April 2026.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import re

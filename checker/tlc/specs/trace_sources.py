@@ -1,7 +1,5 @@
 """Adds to a counterexample what only the user's files can tell: their text, and the processes of an algorithm."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

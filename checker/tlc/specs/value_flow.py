@@ -4,8 +4,6 @@ A set or function may be built far from where it is used, so the triggers of `kn
 `reductions` need this simple data-flow analysis of the syntax tree.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable

@@ -5,8 +5,6 @@ them: it translates PlusCal to TLA+, adds definitions for command-line options, 
 missing. `Workspace.locate` maps a line of a copy back to the user's file, for error messages.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -5,8 +5,6 @@ changes nothing else, its name is the only evidence: HandleVote receives, and Dr
 patterns are those of public specifications.
 """
 
-from __future__ import annotations
-
 import re
 from enum import Enum, auto
 

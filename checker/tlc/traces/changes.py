@@ -1,7 +1,5 @@
 """Says what a step of a TLA+ run changed, down to single fields, function entries and members of sets."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -11,8 +11,6 @@ It tries the containers in pairs, and recognises three layouts by what each step
 A party that is no process and has no role is named after its first action, in parentheses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from itertools import permutations
 from typing import NamedTuple

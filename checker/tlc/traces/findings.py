@@ -1,7 +1,5 @@
 """The lines that say why a run is a violation, as a trace stores them. `specs.explanation` computes them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import NamedTuple

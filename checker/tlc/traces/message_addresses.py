@@ -6,8 +6,6 @@ result is `Envelope("a", "b", content)`. The hints --sender and --receiver each 
 "index2".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from enum import Enum, auto

@@ -5,8 +5,6 @@ channel: its members get addresses, and are followed through the run. The plausi
 names, the fields of their members and the actors of the steps, and the best are kept.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

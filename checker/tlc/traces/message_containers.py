@@ -7,8 +7,6 @@ A container's *state path* is its variable, followed by fields and `EACH`. The *
 one value. For `node[p].inbox` the path is ("node", EACH, "inbox"), and the keys of one inbox are (p, "inbox").
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence

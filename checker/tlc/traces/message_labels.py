@@ -4,8 +4,6 @@ The label stands on the message's arrow in a diagram: `[type |-> "Vote", term |-
 A *variant record* is `[tag |-> ..., value |-> ...]`, as the tools Quint and Apalache write it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ..common.values import Function, Value, is_record, list_pairs

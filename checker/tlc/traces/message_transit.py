@@ -9,8 +9,6 @@ is "gone" unless the action's name or the receiver's reaction says what became o
 Throughout, "" stands for an unknown process.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterable, Iterator, Sequence

@@ -4,8 +4,6 @@
 `message_channels` guesses which variables hold messages, and `message_transit` follows each through the run.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field

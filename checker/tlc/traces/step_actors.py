@@ -6,8 +6,6 @@ that is a function of processes. A step that changes `state[n1]` is n1's. Next c
 action's argument, or after the role with which the action's name begins, such as TM in TMCommit.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence

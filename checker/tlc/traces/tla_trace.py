@@ -5,8 +5,6 @@ It is built from the output of TLC (`trace_from_output`), or from the states of 
 is JSON, with the values in TLA+ notation.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Mapping, Sequence

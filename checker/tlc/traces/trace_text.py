@@ -3,8 +3,6 @@
 In the diagram each process is a column, each step a row, and each copy an arrow.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
 

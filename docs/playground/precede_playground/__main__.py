@@ -1,7 +1,5 @@
 """Presses Check on a file with an answer to an exercise, without a browser. The exit code is 0 if that solves it."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from contextlib import closing

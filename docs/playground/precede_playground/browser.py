@@ -1,7 +1,5 @@
 """Answers the requests of the page. Importing this sets Pyodide's Python up like the installed command."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import sys

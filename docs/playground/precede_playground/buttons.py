@@ -1,7 +1,5 @@
 """The commands behind the buttons Check and Prove, and the page's verdict on their output."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Sequence

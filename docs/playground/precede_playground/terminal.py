@@ -1,7 +1,5 @@
 """Runs precede's command line as a terminal would, in a folder with the editor's files."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -11,8 +11,6 @@ delivery test.
 The sender's own copy is delivered within the send. The proofs follow the defaults of models/bss.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

@@ -12,8 +12,6 @@ all groups: our reading BSS-3c of the sources, in which it merges only those of 
 A message goes to the other members of its group. The sender's own copy is delivered within the send.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 

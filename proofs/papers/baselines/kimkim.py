@@ -12,8 +12,6 @@ predecessors has therefore delivered the whole past.
 The sender's own copy is delivered within the send.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

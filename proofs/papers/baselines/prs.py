@@ -13,8 +13,6 @@ The barrier CB[d] is a set of (sender, number) pairs with at most one per sender
 0 for no pair. The algorithm is our reconstruction, and the proofs follow the defaults of models/prs.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

@@ -12,8 +12,6 @@ past, and each of its messages is a leaf or precedes one. So a receiver that has
 of the message.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

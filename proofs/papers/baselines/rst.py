@@ -12,8 +12,6 @@ The sources leave open how a receiver counts the message itself. Ids such as RST
 models/rst.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

@@ -13,8 +13,6 @@ The set V of (destination, vector time) pairs is modelled as a relation `has` an
 the default readings of models/ses.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 

@@ -15,8 +15,6 @@ position there. to(x, d): x sends to d, as its sender's message number index(x, 
 `gk_theorems` proves the invariants at the end of this file.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import z3

@@ -15,8 +15,6 @@ event e, and num(e) its position there. sem(e, f): f depends on e. S.MCV(p, q) i
 that of an event; likewise for ECV.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 import z3

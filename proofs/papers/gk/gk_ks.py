@@ -13,8 +13,6 @@ on, appears here as the last send of a process at which g1 was true. Each channe
 with the model's delivery counter becomes a test whether a message is delivered.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from functools import partial

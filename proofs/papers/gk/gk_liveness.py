@@ -10,8 +10,6 @@ A second theorem says when a send moves CONC into PREV (the paper's test E1).
 `GK` is an arbitrary state, and GK.known(i) the position of the last event of i that moved CONC into PREV.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from z3 import And, Consts, ForAll, If, Implies, Not, Or

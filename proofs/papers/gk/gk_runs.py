@@ -10,8 +10,6 @@ into formulas that Z3 can satisfy only if the algorithm (`gk`) allows the run. I
 interpretation of the algorithm's ambiguous steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -19,8 +19,6 @@ If E1 is true at every send, the algorithm is that of Raynal, Schiper and Toueg 
 `gk.Variant` explains the readings and the channels. Under those of REPAIRED, Lemmas 3 and 4 are true.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 
 import z3

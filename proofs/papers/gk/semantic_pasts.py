@@ -13,8 +13,6 @@ future events, so a step picks an event for which they fit. In formulas, e, f, g
 processes, and v is a position in a channel.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import z3

@@ -9,8 +9,6 @@ m, n and x range over messages; hb(m, n) says that m happened before n, and dest
 arbitrary state, of which only the deliveries matter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import z3

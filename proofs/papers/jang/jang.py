@@ -10,8 +10,6 @@ are the order `before` of a sender's messages, so they need no counter. Where th
 defaults of models/jang.py.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import z3

@@ -11,8 +11,6 @@
 `jang` defines a tuple. `KS` is an arbitrary state of KS, with the invariant `KS_KNOWN`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 import z3

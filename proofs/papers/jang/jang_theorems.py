@@ -10,8 +10,6 @@ tuple (R4), drops outdated tuples (R5), intersects (R6) and unites (R7) both sid
 and drops empty tuples (R9).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 

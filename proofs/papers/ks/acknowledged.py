@@ -11,8 +11,6 @@ that it must: our reading MF-1b, in which it may take any message, violates caus
 of models/mattern_fuenfrocken.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

@@ -9,8 +9,6 @@ and that no request or copy is stuck. A short run shows that the channels must b
 readings of the paper, which has just one sentence on this.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

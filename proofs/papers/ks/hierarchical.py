@@ -10,8 +10,6 @@ among representatives is that each delivers a message once it has delivered its 
 algorithm satisfies this, by its Theorems 4 and 5.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

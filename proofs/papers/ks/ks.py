@@ -13,8 +13,6 @@ condition tests directly whether the listed messages are delivered. And the init
 are empty and older than every message, so no test distinguishes them from absent entries.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import z3

@@ -9,8 +9,6 @@ and that a copy can be delivered once its predecessors are (liveness) follow, an
 vector clocks of BSS count the same.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

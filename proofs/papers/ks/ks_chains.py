@@ -25,8 +25,6 @@ Notation:
 - Only `facts_not_recovered` is about KS itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 import z3

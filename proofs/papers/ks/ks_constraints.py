@@ -10,8 +10,6 @@ The theorems hold for any protocol, so a protocol is modelled only by `carries`.
 Necessity constructs a run in which a copy that lacks one required fact overtakes the message that it is about.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 

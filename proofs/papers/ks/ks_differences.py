@@ -12,8 +12,6 @@ The reading KS-8a, without the list of removed entries, is refuted: there an ent
 changed looks like one that is no longer needed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 

@@ -7,8 +7,6 @@ attain that bound on the message `link`, if every process p first broadcasts a m
 A fact is required of p while p knows of m, but neither of its delivery at d nor of a later send to d.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from z3 import And, ForAll, Implies, Not, Or

@@ -11,8 +11,6 @@ another.
 `snd` and `rcv` are the actions in which j sends or delivers M; each has a `guard` and the state `after` it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import z3

@@ -7,8 +7,6 @@ The send step SND(2) reduces the LOG to a set O_M for each copy. Here all destin
 each reduces it itself before it merges it (RCV). Z3 proves that logs and deliveries are then the same as in plain KS.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 

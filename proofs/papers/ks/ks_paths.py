@@ -11,8 +11,6 @@ edges into and out of one event, in which process j sends (SND) or delivers (RCV
 for event a of process i, and TS for the timestamp of a sender's newest entry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 

@@ -11,8 +11,6 @@ Notation: `w` is the finite domain of a run, with each message given as name=(se
 is the step in which process 1 sends a.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 

@@ -7,8 +7,6 @@ All theorems follow from one inductive invariant, `ks.invariant`. It says that L
 facts (the paper's Propagation Constraints), and that the newest known message of every sender has an entry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import z3

@@ -10,8 +10,6 @@ condition of the Kshemkalyani-Singhal algorithm (KS), is the next in sequence an
 `KS` is an arbitrary state of that algorithm, and `KS_KNOWN` its invariant.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

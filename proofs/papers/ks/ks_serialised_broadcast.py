@@ -13,8 +13,6 @@ time(m) is the position of m among all broadcasts. token.at(p): the token is at 
 the number of broadcasts that the token has counted. token.nth(v): the broadcast with time v.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

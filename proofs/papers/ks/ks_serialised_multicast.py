@@ -13,8 +13,6 @@ time(m) is the position of m among all sends of the system. token.at(p): the tok
 token.turn(p): the number of sends that the token has counted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

@@ -11,8 +11,6 @@ inductive invariant: list (2) names, for each sender, the latest message to the 
 three.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path

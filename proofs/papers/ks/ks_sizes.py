@@ -11,8 +11,6 @@ older ones. So each entry has a process to itself, its *reserved place*, and P1 
 holds only for each entry, not for all entries of a sender together.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 
 import z3

@@ -7,8 +7,6 @@ data is indexed by process: by its holder or, while the token is in transit, by 
 In formulas, p and q are processes, m and n messages, and v is a time. m1 and m2 are steps in models/pseudocode.md.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Any
 

@@ -9,8 +9,6 @@ ending in b). For each, Z3 proves causal order as part of an inductive invariant
 number of processes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

@@ -13,8 +13,6 @@ sender's causal past, but its delivery adds nothing to the receiver's. Where the
 defaults of models/sa.py.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import z3

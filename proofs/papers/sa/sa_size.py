@@ -14,8 +14,6 @@ and p, a and d are any processes. `S` is an arbitrary state of the whole algorit
 the names of conditions, SZ is the size bound and PIG the pigeonhole argument.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path

@@ -18,8 +18,6 @@ Notation:
 - satisfied(s, M, b): in state s, b has made the deliveries that column b of M demands.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import z3

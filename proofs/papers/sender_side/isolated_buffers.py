@@ -18,8 +18,6 @@ process may withhold control messages. Forged permits and flags are not modelled
 s.delivered(m) says that the receiver has delivered m, and s.pending(m) that it has not, and is honest.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import partial
 

@@ -12,8 +12,6 @@ The idea of the proof: by these rules, knowledge of an undelivered message trave
 no third process can transmit a message that depends on it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

@@ -14,8 +14,6 @@ The number of processes is arbitrary. A packet may be received at any later time
 covers reordering, loss, duplication, retransmission and forgotten permits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial

@@ -4,8 +4,6 @@ The "states" engine enumerates global states. The "histories" engine computes on
 packets. The three `usual` functions are arbitrary user properties that fail at random, depending on the model's seed.
 """
 
-from __future__ import annotations
-
 import tempfile
 import traceback
 from collections import Counter

@@ -1,7 +1,5 @@
 """Compiles Z3 formulas to Python functions, so that tests can evaluate them on concrete finite states."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields, is_dataclass
 from functools import reduce

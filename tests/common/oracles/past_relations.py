@@ -10,8 +10,6 @@ valid values. Before a step the conformance tests supply one valid value; after 
 A message id is (sender, number). m, n and x are messages; p, q, a and d are processes; `hb` is happened-before.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import cache, cached_property

@@ -5,8 +5,6 @@ the causal past of its send. A fact says that a message must still reach a desti
 violated properties.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field

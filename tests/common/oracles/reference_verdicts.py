@@ -4,8 +4,6 @@ Progress steps are those to which weak fairness applies: receipts, internal and 
 liveness property fails if something stays pending in a state without progress steps, or throughout a fair cycle.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from itertools import combinations
 from typing import Any, NamedTuple

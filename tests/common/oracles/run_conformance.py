@@ -8,8 +8,6 @@ suits models with internal steps, signals (control messages), relays, or several
 `steps` selects the steps of the paper's pseudo-code that the system includes, so that a test can omit one.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace

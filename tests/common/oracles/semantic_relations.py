@@ -5,8 +5,6 @@ g are events, and x is a send. As in the paper of Gambhire and Kshemkalyani (GK)
 (their Definition 5) is a second vector, which bounds the events whose messages a new message must wait for.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cached_property
 

@@ -1,7 +1,5 @@
 """Helpers to explore one model both on Spark and in memory, and to compare the results."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

@@ -9,8 +9,6 @@ process j sends or receives message M. `steps` selects the steps of the paper's 
 that a test can omit one.
 """
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping

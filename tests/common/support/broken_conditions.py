@@ -5,8 +5,6 @@ claims as printed in a paper, which must have a counterexample; and non-vacuity 
 satisfiable. Z3 checks only those whose formulas differ from the original module's.
 """
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

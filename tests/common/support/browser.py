@@ -1,7 +1,5 @@
 """Selenium helpers for tests of HTML pages, which run in Debian's headless Chromium."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ A claim is a statement of a paper, listed by id in `CLAIMS`. Its `judge` is a Py
 whether it is about a process state, a packet or a step.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterator
 from functools import cache, partial

@@ -1,7 +1,5 @@
 """Installs precede for Windows' Python under Wine, and for ARM under qemu. micromamba provides both Pythons."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Canned output for a fake TLC (the TLA+ model checker): (code, severity, text) messages in its `-tool` format."""
 
-from __future__ import annotations
-
 STARTED = (2262, 0, "TLC2 Version 2.15 of Day Month 20??")
 PROGRESS = (2200, 0, "Progress(3) at now: 1,000 states generated, 900 distinct states found, 80 states left on queue.")
 SUCCESS = (2193, 0, "Model checking completed. No error has been found.")

@@ -4,8 +4,6 @@ On a false condition with quantifiers Z3 usually runs until its resource limit. 
 enumeration, and its quantifiers are expanded. Integers stay unbounded, so a model is a real counterexample.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from itertools import product

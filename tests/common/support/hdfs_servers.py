@@ -4,8 +4,6 @@ Today's PySpark has only the client. PRECEDE_HDFS_JARS names a folder with the j
 DIR/pyspark/jars after `pip install --no-deps --target DIR pyspark==3.0.1`, which has those of Hadoop 2.7.4.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Gives the tests the Java that precede chooses, and is a pytest plugin that skips those for which there is none."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Generator, Iterator
 from pathlib import Path

@@ -4,8 +4,6 @@
 `seconds`. If a file of the commit is edited, the run stops, and keeps only the results from before the edit.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import time

@@ -1,7 +1,5 @@
 """Validates precede's JSON documents against the schemas of their formats, with the package `jsonschema`."""
 
-from __future__ import annotations
-
 import json
 import sys
 from functools import cache

@@ -3,8 +3,6 @@
 A job is a command line of precede, or one of the names in `FUNCTIONS`.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import os

@@ -1,7 +1,5 @@
 """Parses the code blocks of a manual, runs its commands as a reader would, and compares their output."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import subprocess

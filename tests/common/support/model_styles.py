@@ -6,8 +6,6 @@ A *style* moves the body of a function somewhere else, such as into a coroutine,
 The models must have only plain positional parameters, and no `yield` or `super()`.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from pathlib import Path

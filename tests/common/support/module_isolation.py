@@ -4,8 +4,6 @@ For precede, each test file is a module of the user, which every job on a named 
 them imported, that would take longer than most tests.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ A mutant changes one expression in the functions that define the transitions: it
 comparison, fixes a branch of `If`, swaps an argument or field for another, omits an update, or adds 1 to a number.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import sys

@@ -4,8 +4,6 @@ An outcome consists of the exit code, the text, the files written, and the argum
 show the effects that no output shows, such as the number of workers.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """Marks for the tests that need more than every system has, and a pytest plugin that skips such tests elsewhere."""
 
-from __future__ import annotations
-
 import io
 import locale
 import os

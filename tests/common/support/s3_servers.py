@@ -1,7 +1,5 @@
 """Starts moto's S3 server for tests, on the loopback interface only."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from collections.abc import Iterator

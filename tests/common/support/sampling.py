@@ -7,8 +7,6 @@ It keeps N of the test's long cases, besides those whose ids are in `always=(...
 line, as in `pytest 'PATH::TEST[CASE]'`, runs whether or not it was drawn.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import random

@@ -4,8 +4,6 @@
 process on which it depends: `depends_on` is that event's number, or 0 for none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 

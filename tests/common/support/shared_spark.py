@@ -4,8 +4,6 @@ As on a cluster, its default file system is not the local one: it maps each test
 that uses a path without naming the file system fails to find its files.
 """
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Marks most cases of a parametrised test as long, so that only a few run by default."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterable
 from typing import Any
 

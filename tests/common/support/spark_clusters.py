@@ -1,7 +1,5 @@
 """Starts a standalone Spark cluster for tests from the installed PySpark, on the loopback interface only."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

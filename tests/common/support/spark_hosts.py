@@ -5,8 +5,6 @@ Each host has namespaces of its own for the network, the mounts, the host name a
 else. All hosts see `SHARED`. The workers run as the user nobody, and see neither precede nor the driver's Python.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 import shutil

@@ -4,8 +4,6 @@ These storage modes (`keep`) are called "rows", "fingerprints" and "orbits". Rea
 ambiguous steps of a model's paper.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """A pytest plugin that selects and orders tests by recorded durations, and lets no test be skipped unnoticed."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

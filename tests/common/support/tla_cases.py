@@ -1,7 +1,5 @@
 """The counterexamples of the specifications in tests/cases/tla. Each is searched once, for all tests of a process."""
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 

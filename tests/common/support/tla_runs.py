@@ -4,8 +4,6 @@ Readings (interpretations of a paper's ambiguous steps, such as KS-2a), settings
 space-separated strings. No properties means those that the model claims.
 """
 
-from __future__ import annotations
-
 import tempfile
 from functools import cache
 from pathlib import Path

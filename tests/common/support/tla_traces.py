@@ -1,7 +1,5 @@
 """Builds runs of TLA+ specifications from the text of their states."""
 
-from __future__ import annotations
-
 from precede.checker.tlc.common.values import parse_state
 from precede.checker.tlc.traces.messages import explain_no_diagram, find_messages
 from precede.checker.tlc.traces.tla_trace import Action, Failure, MessageHints, TlaTrace, build_trace

@@ -1,8 +1,6 @@
 """Tests that a trace stores the class name of a value only if values of different classes would otherwise look alike,
 such as `Ack(1)` and `Nack(1)`."""
 
-from __future__ import annotations
-
 import json
 from collections import namedtuple
 from dataclasses import make_dataclass

@@ -5,8 +5,6 @@ P1 to P2. The arguments of `ReceiveEvent` are the receiver, the message (None fo
 the sender, and the index in the channel.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import NamedTuple
 

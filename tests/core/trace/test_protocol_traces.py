@@ -6,8 +6,6 @@ send from P1 to P2. In the JSON, "met" marks a packet received in the step that 
 messages. A replay reports the violation as "there" if it occurs again.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

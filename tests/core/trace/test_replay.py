@@ -6,8 +6,6 @@ A replay reports the violation as "there" (it occurs again), "gone" or "not judg
 model that delivers every message on arrival.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

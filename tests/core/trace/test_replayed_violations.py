@@ -6,8 +6,6 @@ again), "gone" or "not judged" (not checked). Message 1.1 is the first message o
 from P1 to P2.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -5,8 +5,6 @@ Message 2.1 is the first message of process P2. SENT and DELIV are the counters 
 model "rst"; LOG is the dependency log of the model "ks".
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

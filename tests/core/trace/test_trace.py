@@ -4,8 +4,6 @@ In the schedule `TRIANGLE`, P1 sends to P3 and then to P2, which delivers that m
 `triangle_trace`, P3 then delivers P2's message too early.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

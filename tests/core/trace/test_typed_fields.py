@@ -1,7 +1,5 @@
 """A trace means the same if its sentences are reworded, and so does an older trace that has only the sentences."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import Any

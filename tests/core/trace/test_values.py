@@ -1,8 +1,6 @@
 """Tests of encoding a model's values as JSON, formatting them as text, and listing the differences between two
 states."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 from types import MappingProxyType

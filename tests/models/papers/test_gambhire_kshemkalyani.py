@@ -8,8 +8,6 @@ MC, and CONC[j][l] the later ones; DELIV counts deliveries. E1 to E7 are the ste
 receipt. Test names start with the id of the claim in checker/papers/registry/.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 N = 3

@@ -8,8 +8,6 @@ a packet waits for, and DLV the last number delivered from each sender. S1 to S5
 those of a receipt. Test names start with the id of the claim in checker/papers/registry/.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

@@ -7,8 +7,6 @@ with message M. SR holds the clock of the last message delivered from each sende
 Test names start with the id of the claim in checker/papers/registry/.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import pytest

@@ -8,8 +8,6 @@ entries sheds a column by sending it in an extra (control) message. The paper ca
 or as many as needed. C-SA-SZ is its claim that messages have size O(k).
 """
 
-from __future__ import annotations
-
 import heapq
 import random
 from itertools import accumulate

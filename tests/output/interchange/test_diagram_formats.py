@@ -5,8 +5,6 @@ each kind of run, such as one with multicasts or with control messages. `EVIL` i
 unless it is escaped.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

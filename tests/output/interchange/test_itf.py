@@ -5,8 +5,6 @@ The package `itf_py` must read every export, a round trip must give the same tra
 each kind of run, such as one with multicasts or with control messages.
 """
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from dataclasses import replace

@@ -4,8 +4,6 @@
 `REFUTATIONS` lists the files of the stored (committed) counterexamples.
 """
 
-from __future__ import annotations
-
 import contextlib
 import io
 import re

@@ -5,8 +5,6 @@ Names such as KS-6c identify stored counterexamples in proofs/refutations. An im
 the TLA+ variables. "Kept" is the name that these tests give to the exported module.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 

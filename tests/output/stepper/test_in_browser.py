@@ -5,8 +5,6 @@ The model is "rst" under the reading (interpretation of the paper) RST-1b, which
 the first message of process 2.
 """
 
-from __future__ import annotations
-
 import threading
 
 import pytest

@@ -5,8 +5,6 @@ Message 2.1 is the first message of process 2. The model "null", and "rst" under
 paper) RST-1b, violate causal order. A replay reports a violation as "there" if it occurs again.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -6,8 +6,6 @@ document, "notExecuted" says why the model was not run, and "ring" is the [step,
 violation. `RST_1B` is a stored counterexample to causal order.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from functools import partial

@@ -4,8 +4,6 @@ An exhibit is one trace in the gallery. Stored traces are named after rows of th
 claim of a paper such as C-GK-L1, or a reading (one interpretation of an ambiguous step) such as RST-1b.
 """
 
-from __future__ import annotations
-
 import re
 from html import unescape
 

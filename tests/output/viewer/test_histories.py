@@ -6,8 +6,6 @@ schedule `TRIANGLE`, P1 sends to P3 and then to P2, which delivers that message 
 no facts has the status "needed" on its items instead.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 

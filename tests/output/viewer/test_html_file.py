@@ -1,8 +1,6 @@
 """Tests of building the trace viewer as one self-contained HTML file: script bundling, escaping of embedded data, the
 content security policy, and size."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

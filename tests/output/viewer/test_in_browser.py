@@ -5,8 +5,6 @@ The fixtures are in conftest.py: `opened` loads a page of traces, and `rst_1b` i
 order. Message 3.1 is the first message of process 3.
 """
 
-from __future__ import annotations
-
 import xml.etree.ElementTree as ElementTree
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 tests/tlc/conftest.py also checks the labels of every counterexample that TLC finds in the tests of that folder.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

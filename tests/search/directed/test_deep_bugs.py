@@ -1,7 +1,5 @@
 """Tests of how soon a check reports a bug that only a large bound shows. They count runs and steps, not seconds."""
 
-from __future__ import annotations
-
 import signal
 from collections import Counter
 from dataclasses import replace

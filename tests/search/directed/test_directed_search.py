@@ -4,8 +4,6 @@ same seed gives the same runs.
 A walk is one random run. A replay reports "there" if the violation is reproduced.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

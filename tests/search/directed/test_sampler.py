@@ -1,7 +1,5 @@
 """Tests of the sampler: what its runs reach, that quick runs agree with the reference semantics, and its reports."""
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import islice
 from math import inf

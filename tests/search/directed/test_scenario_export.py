@@ -5,8 +5,6 @@ follow it, and exploring it must find the trace's violation again. The refutatio
 named by claim id. Exit codes 11 to 13 report violations, and 2 a usage error.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -4,8 +4,6 @@ A size is a tuple (processes, sends, steps, destinations). 2.1 is the first mess
 name the stored counterexamples in proofs/refutations. A replay reports "there" if the violation is reproduced.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cache
 from pathlib import Path

@@ -3,8 +3,6 @@
 `BROKEN` lists faulty models.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import CHANNELS, Bounds

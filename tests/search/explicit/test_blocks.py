@@ -1,7 +1,5 @@
 """The result of a search depends neither on the number of its threads nor on how its levels are cut into blocks."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import numpy as np

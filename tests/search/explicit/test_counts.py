@@ -4,8 +4,6 @@ numbers.
 A model's claims are the properties that it is meant to satisfy.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

@@ -4,8 +4,6 @@ The results must be equal. A hash collision can omit a state, so the search also
 KS-2a select readings, the interpretations of a paper's ambiguous steps.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, replace
 from pathlib import Path

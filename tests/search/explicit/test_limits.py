@@ -4,8 +4,6 @@ Also tests that results depend neither on the hash seed nor on the cache of kern
 RST-1b selects a variant of the model `rst` that violates causal order.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

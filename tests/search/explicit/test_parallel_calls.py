@@ -1,7 +1,5 @@
 """Tests of the workers that share the model calls: whatever a model does, the outcome equals that of one process."""
 
-from __future__ import annotations
-
 import functools
 import os
 import pickle

@@ -5,8 +5,6 @@ A longer run, which shrinks the first failure to a small problem:
     PRECEDE_TEST_EFFORT=30 PRECEDE_TEST_SEED=1000 pytest -n 0 -m fuzz tests/search/explicit/test_random_models.py
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections import Counter

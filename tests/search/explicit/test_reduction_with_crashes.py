@@ -1,7 +1,5 @@
 """The reduced search agrees with the reference explorer on models that relay and acknowledge, when processes crash."""
 
-from __future__ import annotations
-
 from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A joint step changes all processes at once. Both kinds of step reset a state to 
 violates `new_only_without_past`.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede import check

@@ -1,7 +1,5 @@
 """Tests that a search stores a mutable state only as its key, and that this changes no answer and hides no breach."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -4,8 +4,6 @@ A configuration has small bounds and, for each ambiguous step of the model's pap
 written as the step's id and a variant letter). Slow: `pytest -m sweep tests/search/explicit/test_sweep.py`.
 """
 
-from __future__ import annotations
-
 import random
 from contextlib import suppress
 from dataclasses import replace

@@ -6,8 +6,6 @@ states without reduction, and also makes random walks. A reading such as KS-2a i
 ambiguous step (KS-2) of a paper; each model lists its own.
 """
 
-from __future__ import annotations
-
 import json
 import signal
 from dataclasses import dataclass

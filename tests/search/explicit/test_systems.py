@@ -4,8 +4,6 @@ A joint step changes all processes at once. Under semantic order each event decl
 depends.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of user-defined properties: each distinct value is checked once, and counterexamples are shortest."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

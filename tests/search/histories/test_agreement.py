@@ -5,8 +5,6 @@ their causal pasts. Full pasts keep all detail; light pasts are a coarser abstra
 them.
 """
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st

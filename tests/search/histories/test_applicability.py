@@ -5,8 +5,6 @@ their causal pasts. The "states" engine enumerates global states. RST-1b and RST
 `rst`: the first violates causal order, and under the second a message waits for ever.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests that the closure for models with a buffer, with symmetry, answers as the search of all global states does."""
 
-from __future__ import annotations
-
 import textwrap
 from pathlib import Path
 from random import Random

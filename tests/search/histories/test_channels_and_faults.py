@@ -4,8 +4,6 @@ The histories engine computes the reachable process states and packets without b
 their causal pasts. It may over-approximate, and then says so in a note.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -7,8 +7,6 @@ and may call a counterexample shortest only if that is known. A labelled step is
 as `# W1`, whose executions are counted.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

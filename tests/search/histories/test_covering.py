@@ -5,8 +5,6 @@ closure) must pair a process state with a packet exactly if a reachable global s
 causal pasts or light ones, a coarser abstraction. KS-6c is a faulty variant of the model `ks`.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.core.bounds import Bounds

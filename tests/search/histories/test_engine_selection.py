@@ -4,8 +4,6 @@ The "states" engine enumerates global states. The "histories" engine computes on
 packets. A scenario is a script that fixes which messages are sent.
 """
 
-from __future__ import annotations
-
 import signal
 from dataclasses import replace
 from pathlib import Path

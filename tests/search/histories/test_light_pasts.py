@@ -4,8 +4,6 @@ That engine computes a fixed point (the closure) of process states and packets, 
 light or full pasts. The oracle is the set of local states under full pasts, projected to the light abstraction.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

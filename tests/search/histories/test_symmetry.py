@@ -4,8 +4,6 @@ That engine computes the reachable process states and packets without building g
 that processes can be renamed.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from precede.checker.cli import run

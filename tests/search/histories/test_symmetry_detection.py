@@ -4,8 +4,6 @@ That engine computes the reachable pairs of a process state and a packet without
 symmetry on all pairs or, beyond `MAX_FULL_CHECK_PAIRS`, on a sample.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -6,8 +6,6 @@ packets, or stay undecided. A name such as `rst@any` selects a version of the mo
 changes all processes at once.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

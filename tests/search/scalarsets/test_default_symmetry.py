@@ -1,7 +1,5 @@
 """Tests of which models are established, and that a search that relies on it answers as one without symmetry."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from pathlib import Path

@@ -3,8 +3,6 @@
 Each case is a few lines of `receive` (see `symmetry_models`). Renamed runs confirm that it is what it claims to be.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A differential test: a random model that the analysis establishes must behave alike under every renaming."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from pathlib import Path

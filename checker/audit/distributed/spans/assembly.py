@@ -12,8 +12,6 @@ if some draft calls for them:
 The driver holds a few rows for each range and subscription (a process with a topic).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import NamedTuple

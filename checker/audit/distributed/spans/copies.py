@@ -4,8 +4,6 @@ An edge is stored in the range of its source. A *visit* says that some range, th
 round, a range follows its new visits as far as its own edges lead, and passes on those that leave it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import partial
 

@@ -6,8 +6,6 @@ chain of messages or batches is not followed to its end. Of a span's descendants
 rule, such as the first and the last. An edge too many costs a copy; a missing one would change events.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from enum import IntEnum
 

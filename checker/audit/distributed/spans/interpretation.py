@@ -5,8 +5,6 @@ unit that fits into a span range is interpreted in one task, as in one process. 
 package.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -5,8 +5,6 @@ counts within the part. "sample" has the `ORDER` of some spans, and "broken" the
 of one file, and comes with a task report, from which `summarise_files` learns what the driver must know.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any

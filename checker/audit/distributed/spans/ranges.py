@@ -4,8 +4,6 @@ A span's address (see `readers.span_outlines`) has the number of its range in th
 low ones.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

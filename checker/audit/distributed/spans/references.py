@@ -5,8 +5,6 @@ a span with a million children causes few rows. The range that holds a span then
 hashes, to each range that has asked, the asker. Its local ancestors follow by address, along the column `outer`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import NamedTuple

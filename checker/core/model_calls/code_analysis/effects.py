@@ -4,8 +4,6 @@ A function has an *effect* if it changes anything but a *fresh* container: one t
 The analysis errs on the safe side: methods are matched by name, and whatever is unknown counts as an effect.
 """
 
-from __future__ import annotations
-
 import ast
 import math
 from collections import Counter, OrderedDict, defaultdict, deque

@@ -6,8 +6,6 @@ the same trees as that of `layouts`, and agrees with the general functions of `K
 `State(me=1, clock=[0, 2], last=message)`, that is `(7, names, 1, [0, 2], key of the message)`.
 """
 
-from __future__ import annotations
-
 import marshal
 from collections import defaultdict
 from collections.abc import Collection

@@ -8,8 +8,6 @@ A tree starts empty, and `extend_tree` adds each value that it does not cover ye
 positions, so that soon ends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from itertools import cycle

@@ -18,8 +18,6 @@ canonical form, and `copy` a copy. Both unpack a value into variables, and repla
 it holds one object twice, or a global of the model. A `pinned` one, which is checked never to change, is a leaf.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Iterable
 from functools import lru_cache
 from itertools import count

@@ -9,8 +9,6 @@ Repeating a call with its sets in other orders is needless for an *order-free* l
 Its body changes nothing but *accumulators* like `total`, by operations that commute.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
 from collections.abc import Iterable, Iterator

@@ -4,8 +4,6 @@ A probe returns what the original code would compute. If a call sets no bit in `
 its sets in other orders. Loose values, which were filled from a set, are not tracked one by one, but by two bits.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable
 from enum import Enum

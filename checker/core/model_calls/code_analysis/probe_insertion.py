@@ -12,8 +12,6 @@ The edits are planned on the unchanged syntax tree, and then applied. The probes
 so the model's modules need no new names.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
 from collections.abc import Callable, Iterator

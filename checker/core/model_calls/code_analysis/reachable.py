@@ -5,8 +5,6 @@ that is not listed here is refused: `random`, `time`, `id`, files, iterators in 
 whose source is missing. Such a model is not wrong; its calls are only repeated to test it.
 """
 
-from __future__ import annotations
-
 import dis
 import math
 from collections import Counter, OrderedDict, defaultdict, deque

@@ -8,8 +8,6 @@ One call is enough if three facts hold:
    a call that `may_depend_on_sets`.
 """
 
-from __future__ import annotations
-
 import weakref
 from collections.abc import Callable, Iterator
 from copy import copy

@@ -8,8 +8,6 @@ template fits exactly, a few bounds ("V[k] is at most ...") take its place.
 The search calls `select_strongest`, and again after it has dropped a candidate, to get the next best.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterable, Iterator
 from random import Random
 from typing import Any, NamedTuple

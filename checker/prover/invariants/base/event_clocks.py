@@ -10,8 +10,6 @@ This module renumbers the sampled states in that way; trusted/theories/base/even
 formulas for Z3. strategies.py chooses `EventClockStrategy` if `counts_events` says that it fits the algorithm.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from functools import lru_cache

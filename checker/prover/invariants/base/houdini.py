@@ -10,8 +10,6 @@ The result is only a proposal, which trusted/proof_checker.py proves again. The 
 (candidates.py), and from the user's hints.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple, Protocol

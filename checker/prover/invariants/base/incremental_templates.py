@@ -9,8 +9,6 @@ A sender may instead mark the changed items, or note when each has changed. A co
 values, and a receiver may rebuild the sender's whole vector. Each of these has its guesses too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import islice, permutations, product
 from typing import NamedTuple

@@ -10,8 +10,6 @@ The tables hold the model's own variables, and the functions with which the theo
 Guessed invariants are tried on such samples before Z3 sees them.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Any, NamedTuple
 

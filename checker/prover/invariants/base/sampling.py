@@ -5,8 +5,6 @@ packets as the Python code (`RandomWalk._compare`). And they give samples of sta
 invariants are tried. Seeds are fixed, so every attempt sees the same runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, partial

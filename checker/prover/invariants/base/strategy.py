@@ -5,8 +5,6 @@ search among the candidate conjuncts that hold in those samples. After a success
 `build_interpretations` serve to evaluate the invariant in all runs within a bound, as a test that does not use Z3.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress

@@ -8,8 +8,6 @@ A past has the first `known(k)` messages of k. Of these, d is known to know the 
 the first `followed(k)`, and one to d the first `covered(k, d)`. `PASTS` has the wording of each past.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import combinations, permutations, product
 from typing import NamedTuple

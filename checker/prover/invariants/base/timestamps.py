@@ -8,8 +8,6 @@ causal past does not say which. So the theory has a history variable, stamp(k, t
 - Each variable has a usual meaning, with stamp(k, t) in place of t: "APPLIED has (k, stamp(k, t)) if k.t is known".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import product

@@ -10,8 +10,6 @@ each variable it drops the rows that already fail a part of the test, so that th
 A process is its number, from 1, so the conversions RANK and PROCESS_OF do nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 

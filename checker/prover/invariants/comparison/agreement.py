@@ -6,8 +6,6 @@ formulas' symbols, in which the formulas are evaluated and read back as Python v
 clock [0, 0] into [1, 0] in Python, the guard must be true and the formula of the new clock must give [1, 0].
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence

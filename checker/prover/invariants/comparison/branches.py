@@ -6,8 +6,6 @@ CPython reports each instruction before it runs, so the instruction that is repo
 taken.
 """
 
-from __future__ import annotations
-
 import dis
 import re
 import sys

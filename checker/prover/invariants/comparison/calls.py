@@ -1,7 +1,5 @@
 """A call of a model's method with concrete arguments, and the counts of the comparisons made."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from enum import Enum

@@ -9,8 +9,6 @@ run again with plain integers.
 Source: Godefroid, Klarlund and Sen, "DART: directed automated random testing", PLDI 2005.
 """
 
-from __future__ import annotations
-
 import operator
 import sys
 from collections import Counter

@@ -4,8 +4,6 @@ The checker's usual `ModelCalls` would blame the model for an error in such a ca
 Bytecode work stands in for time: each bytecode instruction of the model spends one unit of an `Allowance`.
 """
 
-from __future__ import annotations
-
 import io
 import logging
 import traceback

@@ -3,8 +3,6 @@
 `trials.within(work, items)` ends a loop once it has cost that much work.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from random import Random

@@ -8,8 +8,6 @@ as compared.
 The model is changed in place and then restored: to execute its module again would repeat that module's side effects.
 """
 
-from __future__ import annotations
-
 import ast
 import linecache
 import operator

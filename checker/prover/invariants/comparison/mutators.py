@@ -4,8 +4,6 @@ For a state with `clock=[1, 0]` and `seen={(2, 1)}`, where 2 is a process: `Shif
 and `Nudge` changes a few parts at random.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from random import Random

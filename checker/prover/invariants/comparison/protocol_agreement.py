@@ -5,8 +5,6 @@ does. Python's step must be the sum of some sequence of theirs. Example: `receiv
 messages in a `while` loop. That is one step in Python, and three in the formulas, with a fourth that leaves the loop.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace

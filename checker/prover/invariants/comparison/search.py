@@ -16,8 +16,6 @@ A fault behind a threshold may show only on some of the calls that get there. So
 `trials.within(work, items)` ends a loop once it has cost that much.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress

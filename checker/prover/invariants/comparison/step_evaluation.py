@@ -7,8 +7,6 @@ solution of its guard is one step, whose new state, packets and deliveries are f
 the `bound` variables that passes a `test`, in the order `ahead` if the formulas track one.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import cmp_to_key

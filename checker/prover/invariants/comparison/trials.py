@@ -5,8 +5,6 @@ has seldom been compared, and then gets more work than others. Its size is count
 flags.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress

@@ -6,8 +6,6 @@ The subclasses are in mutators.py. Example: one whose `change_number` adds 1 tur
 `State(me=2, clock=[1, 4])`, since the shape says that `me` is a process.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections import deque
 from collections.abc import Iterable, Sequence

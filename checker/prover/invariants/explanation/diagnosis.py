@@ -1,7 +1,5 @@
 """The part of the report on an open result: where the induction fails, in which state, and what to do next."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Literal

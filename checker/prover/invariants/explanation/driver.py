@@ -3,8 +3,6 @@
 Most proofs need neither, so the modules that do the work are imported on demand.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from dataclasses import replace

@@ -3,8 +3,6 @@
 A side condition (an obligation) is one that the translation of a method needs, such as that an index is in range.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import product
 

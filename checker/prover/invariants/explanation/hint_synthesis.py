@@ -6,8 +6,6 @@ An example is `def about_count(process, state, past): return state.count == 2 * 
 A hint that fits is only a guess: remedies.py offers it after a proof with it has succeeded.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from itertools import permutations, product

@@ -3,8 +3,6 @@
 The verdict is already given, so no proof depends on this module. tests/prover/test_remedies.py follows its advice.
 """
 
-from __future__ import annotations
-
 import ast
 import linecache
 import re

@@ -1,7 +1,5 @@
 """The invariant as `precede prove MODEL --formulas` prints it: numbered formulas with definitions, and their LaTeX."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -5,8 +5,6 @@ the properties. So conjuncts that only support each other go together. A conjunc
 within a resource limit; that does not show that there is none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from precede.checker.core.property_records import CAUSAL_ORDER

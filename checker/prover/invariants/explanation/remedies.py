@@ -12,8 +12,6 @@ No rewrite is sure to help in the cases 3 and 4, so they advise none. With a lim
 text names the variables that no guess determines, unless these are all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path

@@ -8,8 +8,6 @@ condition at the root of that is still false under all of them. A `SmallScope` d
 `Cases`, a literal for each possible value, and a free variable or a function at fixed arguments as an unknown.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass

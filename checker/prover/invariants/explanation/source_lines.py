@@ -4,8 +4,6 @@ Formulas do not record their lines, so this reads the source and goes by names. 
 through an alias of another name. The report therefore quotes each line that it names.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import linecache

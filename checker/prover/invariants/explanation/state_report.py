@@ -5,8 +5,6 @@ Values are shown as the model's code would show them, such as `[0, _, 2]` or `{p
 function of its indices, and its `Shape` tells how to put these together again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import product

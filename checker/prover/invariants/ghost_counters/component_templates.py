@@ -7,8 +7,6 @@ ME is the process whose state is described. AMONG_ALL numbers all messages of th
 and AMONG_ADDRESSED those to one process.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import permutations
 

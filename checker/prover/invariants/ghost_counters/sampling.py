@@ -5,8 +5,6 @@ as "the number on this signal is packets(sender, receiver)" is then evaluated wi
 guess about a state with the current ones (NOW).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from random import Random
 from typing import Any

@@ -6,8 +6,6 @@ on receipt. `create_ghost_strategy` decides whether it is worth trying before th
 signals. A signal waits if its receiver may refuse it for a while.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain

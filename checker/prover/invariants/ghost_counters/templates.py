@@ -6,8 +6,6 @@ and adds weaker statements, such as bounds, where needed. If Z3 cannot prove a c
 `dropped` it when it asks again, and the next one takes its place.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from itertools import permutations, product, repeat

@@ -5,8 +5,6 @@ message t of process k. Each of its parts is an `Atom`. A `Family` has a context
 the atoms that may follow it. clauses.py combines them, negated or not, and keeps the clauses that hold in the samples.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterator, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Tells the parts of an invariant that only keep track of waiting messages from those that give variables a meaning."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from ...trusted.symexec.encoding.shapes import Shape, walk_shapes

@@ -5,8 +5,6 @@ A *literal* is the number of a variable or a gate, negated by its sign. In the t
 constraint that exactly one of them is true.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import combinations
 

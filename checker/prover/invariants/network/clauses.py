@@ -8,8 +8,6 @@ negation, the clause "if A, then B", is a candidate for the invariant. Only mini
 houdini.py then asks for the candidates that rule out a counterexample to induction (`find_excluding`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterator, Sequence
 from functools import reduce
 from itertools import combinations

@@ -12,8 +12,6 @@ receiver rebuilds V from them. The differences say little by themselves. So `ext
 `find_candidates` then guesses: "rebuilt_by[d] agrees with V, except in the items that the next copy to d would carry".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

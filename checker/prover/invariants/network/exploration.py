@@ -5,8 +5,6 @@ do that, because it does not keep the history that such an invariant reads, such
 `Observer` (observer.py) does. It wraps a `run` of the model, and can `fork` itself and `take` an event.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 from precede.checker.core.result import SendEvent

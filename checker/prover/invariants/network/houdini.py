@@ -11,8 +11,6 @@ templates such as "V[k] is the count of known messages of k". They are slow to g
 clauses do not suffice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import islice

@@ -6,8 +6,6 @@ the relay r has delivered the message k.t, then r has transmitted it to every ot
 If packets carry a batch of earlier messages along, `find_batch_conjuncts` also guesses which ones a collection holds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 

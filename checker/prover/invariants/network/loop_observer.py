@@ -5,8 +5,6 @@ the receipt and one for each iteration. The invariant must hold between those to
 intermediate states.
 """
 
-from __future__ import annotations
-
 from typing import Any, cast
 
 from precede.checker.core.model_calls import ModelCalls

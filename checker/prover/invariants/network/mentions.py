@@ -5,8 +5,6 @@ buffer of its receiver. A signal may name it too. Each such place is a `Mention`
 of the entry, such as a flag `needs`, is its *fields*. queue_templates.py guesses what these fields mean.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

@@ -8,8 +8,6 @@ It also notices if a step breaks an assumption of that theory, such as "a copy i
 merely fail to prove that; the observer raises Unsupported, and names the assumption.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from copy import copy
 from dataclasses import replace

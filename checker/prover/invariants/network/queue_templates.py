@@ -10,8 +10,6 @@ A `Family` may be generous, since false guesses are simply discarded. The copy o
 or q.u, and goes to e. A *ticket* is a number that a process gives its entries in the order of their arrival.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import product
 

@@ -4,8 +4,6 @@ If each process buffers pairs (sender, number) in a set B, that set is a `Relati
 its `Pattern`s. In the pattern "B of d has (k, _)", the _ is a wildcard: some entry has the sender k.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterator, Sequence
 from functools import partial
 from itertools import combinations, product

@@ -9,8 +9,6 @@ its states into tables. Seeds are fixed, so every attempt sees the same runs.
 another message's packet. That decides how the model is translated.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress

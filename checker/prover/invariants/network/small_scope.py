@@ -10,8 +10,6 @@ free variable, or a function at fixed arguments such as V(2). It gets one Boolea
 Terms about groups, which are sets of processes as values, are not supported.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence

@@ -6,8 +6,6 @@ known messages of k", and clauses about the whole system, such as "a message in 
 `DeltaStrategy` adds candidates for a model that transmits only what has changed since its previous packet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial

@@ -8,8 +8,6 @@ about the model's own variables. q and e are further processes, and q.u is a sec
 `atoms`. Atoms of a low `cost` are preferred. `occurs(formula)` says whether a formula is true in some sample.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ...trusted.smt import terms as smt

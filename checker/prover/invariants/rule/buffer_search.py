@@ -1,7 +1,5 @@
 """Finds a model's *buffer*: the field in which random runs find a message between its receipt and its delivery."""
 
-from __future__ import annotations
-
 import gc
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterator, Mapping

@@ -8,8 +8,6 @@
 - after a step, their states differ outside the buffer.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace

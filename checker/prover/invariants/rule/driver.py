@@ -1,7 +1,5 @@
 """Tries to prove the delivery rule of a model that is refused or open, and then compares the model with it."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable, Sequence

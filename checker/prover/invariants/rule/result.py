@@ -1,7 +1,5 @@
 """What is known about the delivery rule of a model that is not proved, as text and as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple

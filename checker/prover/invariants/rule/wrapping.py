@@ -1,7 +1,5 @@
 """Builds models that wrap a model with a buffer, and problems about them."""
 
-from __future__ import annotations
-
 import linecache
 from collections.abc import Iterator
 from dataclasses import is_dataclass, replace

@@ -10,8 +10,6 @@ its tables from this graph.
 The events of a process are numbered from 1, and depending on 0 means depending on nothing.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

@@ -6,8 +6,6 @@ table `known` of {(1,): 2}, for example, says that the past has the first two me
 event are computed from those before it, along the nodes of event_graph.py.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from functools import cache, partial

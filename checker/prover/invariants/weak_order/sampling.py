@@ -13,8 +13,6 @@ The same runs give the samples on which guessed invariants are tried. Their tabl
 is kept whole, as an `EventGraph`, and `WeakSamples.interpret` computes the tables anew for each plan.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass, field

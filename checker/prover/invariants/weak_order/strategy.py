@@ -8,8 +8,6 @@ one under which the most variables have an exact meaning, such as "D[k] is the c
 runs the usual search (base/houdini.py), which drops candidates until the rest is inductive.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import NamedTuple

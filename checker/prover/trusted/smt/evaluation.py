@@ -9,8 +9,6 @@ trying all combinations. In "exists k, t, d: LOG(k, t) and d = ME", the equation
 of LOG give k and t.
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import cache, lru_cache, partial

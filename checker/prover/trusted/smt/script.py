@@ -5,8 +5,6 @@ processes as a value), and PROCESS_OF. Each becomes an uninterpreted function wi
 axioms of those that occur in it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

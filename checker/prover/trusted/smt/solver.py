@@ -5,8 +5,6 @@ proves nothing. `Script` writes the query as SMT-LIB text with names of its own,
 resource limit instead of a timeout. So neither earlier queries nor a busy machine change a result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache
 from threading import get_ident

@@ -5,8 +5,6 @@ that no item of V is negative. There are few operators: `forall`, `implies` and 
 `and` and `<=`. Terms are hash-consed: equal terms are one object, so `is` compares them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import count
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """A point of symbolic execution to go back to, after a loop or a `try` has executed its body on trial."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from ..smt.terms import Term

@@ -10,8 +10,6 @@ Two context variables spare deeply nested code an argument. Each is set only wit
 - `ignoring_bookkeeping` is an option of the caller, which applies to all translations in its block.
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict
 from collections.abc import Iterator
 from contextlib import contextmanager

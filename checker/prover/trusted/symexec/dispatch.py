@@ -5,8 +5,6 @@ such operation of the `Evaluator`. It only tells the cases apart, and the module
 An `Untracked` value, such as a statistic, is left out of the formulas; the `note_*` calls record what happens to it.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from functools import partial

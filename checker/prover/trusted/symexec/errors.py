@@ -9,8 +9,6 @@ The place that finds an obstacle cannot know which rewrite fits the user's code,
 explanation/hold_back.py add the remedies that are tested, which are for loops and buffers.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager

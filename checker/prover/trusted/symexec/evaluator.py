@@ -8,8 +8,6 @@ class `Interpreter` says which function performs each operation, and an `Extensi
 Any operation raises `Unsupported` for code that has no exact formula.
 """
 
-from __future__ import annotations
-
 import ast
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence

@@ -10,8 +10,6 @@ table below names the function that performs each. Such a function takes the eva
 becomes a method by being assigned in the class.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 

@@ -16,8 +16,6 @@ in each step. The bound needs a *horizon*: a number that the counts of processes
 are taken to stay below. So `count` above is at most its initial value plus the horizon.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator

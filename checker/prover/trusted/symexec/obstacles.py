@@ -8,8 +8,6 @@ float. Each obstacle says `what` is unsupported, at which `place` (file and line
 This only improves the error message of a model that is already refused. No proof depends on it.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import inspect

@@ -1,7 +1,5 @@
 """Builds the errors for Python constructs and library functions that are not translated."""
 
-from __future__ import annotations
-
 import ast
 import sys
 from enum import EnumType

@@ -12,8 +12,6 @@ Iterators are evaluated at once, whereas Python evaluates them lazily. So an ite
 refuses any further use of it, when something changes that it might still read.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager

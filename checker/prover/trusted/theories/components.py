@@ -12,8 +12,6 @@ The theories use components to enumerate a model's variables, and the search for
 each.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

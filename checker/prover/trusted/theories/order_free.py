@@ -6,8 +6,6 @@ induction is the textbook one: a conjunct about a state must hold after each mov
 leaves. It knows no causal pasts, and proves no built-in property.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from precede.checker.core.bounds import Bounds

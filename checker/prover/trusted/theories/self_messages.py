@@ -12,8 +12,6 @@ the other counters of `SymbolicPast`, and no conjunct may read them. tests/prove
 axioms in real runs.
 """
 
-from __future__ import annotations
-
 from precede.checker.core.problem import Problem
 from ..smt import terms as smt
 from ..smt.terms import DEST, INT, ONE, PROCESS, ZERO, Symbol, Term, and_, eq, forall, implies, ite, le, lt, plus

@@ -12,8 +12,6 @@ proof_checker.py asks a `Theory` for these conditions, and gives Z3 the formulas
 build on base/axioms.py.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace

@@ -19,8 +19,6 @@ Minimality says that each state and each copy stores exactly the required facts.
 still reach d.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterable
 

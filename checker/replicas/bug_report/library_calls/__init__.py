@@ -16,8 +16,6 @@ data. `readers` is about the functions of a wrapper that normalise such data. `r
 wrapper that has failed, and `may_sort` says that the class may sort what it reads. An `Ending` is a last statement.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

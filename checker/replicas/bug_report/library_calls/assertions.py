@@ -9,8 +9,6 @@ For the views {"text": "ab"} and {"text": "a"}, the part has the keys ("text",).
 `str(text1) == str(text2)`.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import re

@@ -11,8 +11,6 @@ other is a *listener*. If later statements use what a listener has got, it colle
 A listener of a wrapper in JavaScript that uses only its parameters and the library is copied as it is.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from dataclasses import dataclass

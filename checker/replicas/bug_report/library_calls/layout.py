@@ -1,7 +1,5 @@
 """Puts printed statements together as a script: with a header, imports, a clock if it jumps, and the assertion."""
 
-from __future__ import annotations
-
 import json
 import re
 import textwrap

@@ -9,8 +9,6 @@ If the field "marks" of two views is the result of `listRuns(text.toDelta())`, t
 may be reached in several ways (`_Access`): as a field of the whole view, or directly from the read that gave the field.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

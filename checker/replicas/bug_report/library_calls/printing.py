@@ -5,8 +5,6 @@ first. `Printer` nests the expressions, then names the results that remain, and 
 level, or the body of a callback or of a `with`.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections import Counter, defaultdict

@@ -6,8 +6,6 @@ each call of one whose arguments all come from the library. If the assertion nee
 the reader. Wrappers are our own files, so regular expressions can rely on their layout.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Iterator

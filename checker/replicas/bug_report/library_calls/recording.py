@@ -5,8 +5,6 @@ in static single assignment form: the code of one has a *result reference* where
 `Doc().get("x")` becomes the statement 2 with the code `<1>.Doc()`, and 3 with `<2>.get("x")`, if 1 is the import.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Container, Iterable, Iterator

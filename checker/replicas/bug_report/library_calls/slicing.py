@@ -7,8 +7,6 @@ that nothing uses, and the freeing of memory. Usually all of them can. If one ma
 delta debugging finds it.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable

@@ -10,8 +10,6 @@ call. `StateSpace` takes each batch of receipts or sends through three stages:
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from precede.checker.support.native.arrays import Int32s, Word
 from precede.checker.support.native.kernels import inlined, kernel, prefetch
 from ..steps.causal_pasts import is_addressed, is_deliverable, is_delivered

@@ -11,8 +11,6 @@ A result takes one of two ways:
 `flush` then moves all pending results into the arrays at once, since appending to NumPy arrays one by one is slow.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Hashable, Iterator, Sequence
 from copy import copy as shallow_copy

@@ -11,8 +11,6 @@ Workers are forked where that is safe, and inherit the model. Otherwise they are
 `ParallelCaller.finish` is the main loop.
 """
 
-from __future__ import annotations
-
 import math
 import pickle
 import time

@@ -3,8 +3,6 @@
 Many states look alike to a property, so its result is cached under the values that it reads (`needs`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

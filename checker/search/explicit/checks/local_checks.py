@@ -9,8 +9,6 @@ facts must be exactly those that the model has `asserted`.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 import numpy as np
 
 from precede.checker.core.incarnations import NAME_ONLY

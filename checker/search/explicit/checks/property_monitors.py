@@ -7,8 +7,6 @@ It caches a result under the values that the property reads (`needs`), and count
 property that was never evaluated must not be reported to hold.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from operator import itemgetter

@@ -9,8 +9,6 @@ round has shown that the packet would have an effect if it came later. The proce
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from precede.checker.support.native.arrays import Int32s
 from precede.checker.support.native.kernels import inlined, kernel
 from ..states.enabled_actions import UNKNOWN_STEP, blocks_queue, look_up_receive

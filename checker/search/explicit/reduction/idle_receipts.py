@@ -10,8 +10,6 @@ of the search finds out. Start at `mark_unstable_receipts`.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import chain
 from typing import NamedTuple, Protocol

@@ -9,8 +9,6 @@ A cycle is fair if it takes every fairness obligation (`duty`) that stays enable
 internal step that is not optional.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from ..searches.fair_cycles import find_fair_components, find_strong_components

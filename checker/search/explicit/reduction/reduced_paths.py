@@ -4,8 +4,6 @@
 also keeps the dead packets. Actions are numbered as in `states.actions`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import NamedTuple
 

@@ -6,8 +6,6 @@ of the search treats those receipts as ordinary steps. Every stored state is rea
 omits steps, and `reduced_paths` puts them back into a counterexample.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 

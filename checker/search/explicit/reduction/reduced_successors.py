@@ -15,8 +15,6 @@ enabled.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 import numpy as np
 
 from precede.checker.support.native.arrays import Int32s

@@ -4,8 +4,6 @@ A table is a named tuple of parallel arrays, of which the first `size[0]` entrie
 of one element, which a kernel can update.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from precede.checker.support.native.arrays import Bytes, Int32s, Int64s, Words

@@ -7,8 +7,6 @@ A state with a missing step waits to be expanded again. So a search calls `expan
 and repeats both for the states of `list_waiting`.
 """
 
-from __future__ import annotations
-
 import mmap
 from collections.abc import Callable, Sequence
 from functools import partial

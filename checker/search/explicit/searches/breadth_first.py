@@ -10,8 +10,6 @@ at once. In a large one, the worker processes call the model for it while the th
 joins the block after that.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Generator
 from contextlib import closing

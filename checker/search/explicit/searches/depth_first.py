@@ -5,8 +5,6 @@ loop is compiled (`expand_depth_first`). It returns here when a step is missing,
 the limits are checked.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from ..states.state_vectors import NO_ACTION

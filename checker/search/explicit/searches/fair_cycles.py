@@ -8,8 +8,6 @@ its states or taken inside it.
 all its states lack the same deliveries. The graphs here contain only some states, which are numbered anew as nodes.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 

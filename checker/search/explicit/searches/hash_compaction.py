@@ -8,8 +8,6 @@ Memory holds the fingerprints of all states; or of one level only if the state g
 search cannot look for cycles. It knows that there are none if no step leads to the same or an earlier level.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 from functools import partial
 from typing import Any

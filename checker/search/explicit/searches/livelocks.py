@@ -3,8 +3,6 @@
 That is a strongly connected component in which all states refuse the send, and which no progress step leaves.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -8,8 +8,6 @@
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 import numpy as np
 
 from precede.checker.support.native.arrays import Bools, Int32s

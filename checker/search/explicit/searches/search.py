@@ -7,8 +7,6 @@
   state: `refused_sends`, `progress_steps` and `held_by_scenario`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import NamedTuple, Self

@@ -11,8 +11,6 @@ sets, the places are, in order:
 So with n = 2 and width = 1, place 1 is the send of process 2, and place 9 the receipt of the first packet.
 """
 
-from __future__ import annotations
-
 from typing import Final, Literal, NamedTuple
 
 MAX_ALTERNATIVES = 1024

@@ -12,8 +12,6 @@ packet, which asks for a call of the model but for no step (`missing_steps`).
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Int64s

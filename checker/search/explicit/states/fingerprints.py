@@ -5,8 +5,6 @@ If two states share a fingerprint, the search misses one of them. `omission_prob
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

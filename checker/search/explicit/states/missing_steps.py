@@ -5,8 +5,6 @@ Besides receipts, the list `pairs` has *model queries*, which ask for a call of 
 journal of `precede explore` like a receipt. Only this module knows the codes.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

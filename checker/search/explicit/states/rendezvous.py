@@ -5,8 +5,6 @@ The arguments are named as in `successors`.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from precede.checker.support.native.arrays import Int32s
 from precede.checker.support.native.kernels import inlined, kernel
 from ..checks.local_checks import FAILED, PACKET_MISSING, PACKET_REDUNDANT

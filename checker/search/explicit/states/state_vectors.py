@@ -11,8 +11,6 @@ that edits a vector returns the change of the hash, and the caller adds it to th
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -7,8 +7,6 @@ They write into `buffers`.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from precede.checker.support.native.arrays import Int32s, Word
 from precede.checker.support.native.kernels import inlined, kernel, prefetch
 from ..checks.local_checks import DEADLOCK, NEEDLESS_DELAY

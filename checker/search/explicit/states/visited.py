@@ -12,8 +12,6 @@ thread would. The depth-first search, at the end of this file, inserts its state
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import numpy as np

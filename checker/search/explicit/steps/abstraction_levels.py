@@ -12,8 +12,6 @@ Among events that agree in the kept details, the first one *represents* all (`Se
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 import numpy as np
 
 from precede.checker.support.native.kernels import kernel

@@ -7,8 +7,6 @@ Pasts never change: `past_after_*` returns the number of the extended past, and 
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 import numpy as np
 
 from precede.checker.support.native.arrays import Word, Words

@@ -15,8 +15,6 @@ may cut off, and then the stored messages. So 7, 4, -9 holds the events 7 and 4,
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from precede.checker.support.native.arrays import Int32s, Int64s
 from precede.checker.support.native.kernels import inlined, kernel
 from ..checks.local_checks import (

@@ -10,8 +10,6 @@ current step, the messages that it holds, and the sends in its causal past or in
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from precede.checker.core.incarnations import NAME_ONLY
 from precede.checker.support.native.kernels import inlined, kernel
 from ..storage.tables import Messages, Sends, SpaceTables

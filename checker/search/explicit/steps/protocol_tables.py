@@ -21,8 +21,6 @@ message numbers, so that field is free.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from precede.checker.support.native.arrays import Int64s
 from precede.checker.support.native.kernels import kernel
 from ..checks.local_checks import DEADLOCK

@@ -1,7 +1,5 @@
 """Turns a breach of the model's contract that a kernel has recorded into an exception, or into a repeated search."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from functools import wraps

@@ -8,8 +8,6 @@ a send that is new and delivers nothing. A wrong prediction costs a useless load
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Word

@@ -4,8 +4,6 @@ A small table is resized in place, which saves memory. A large one moves to new 
 no memory until they are written. `reserve_large` and `reserve_hashed` therefore return the table to use from then on.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any, Protocol, Self, get_type_hints
 

@@ -4,8 +4,6 @@ The facts of one value travel from a worker process as one *packed* integer. Its
 destination in turn (`asserted`), and then a code for trouble (`strange`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 import numpy as np

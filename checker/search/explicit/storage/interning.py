@@ -6,8 +6,6 @@ the room.
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Int64s, Word

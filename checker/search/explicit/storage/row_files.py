@@ -1,7 +1,5 @@
 """Temporary files of state vectors, for a search that keeps only their fingerprints in memory."""
 
-from __future__ import annotations
-
 import tempfile
 import threading
 from typing import NamedTuple

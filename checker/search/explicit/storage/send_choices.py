@@ -1,7 +1,5 @@
 """Numbers the destination sets among which a process may choose, and writes a scenario as arrays for the kernels."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from precede.checker.core.bounds import Bounds

@@ -1,7 +1,5 @@
 """The settings of a search as tuples of numbers and arrays, since kernels cannot read objects."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from precede.checker.support.native.arrays import Bytes, Int32s, Int64s, Words

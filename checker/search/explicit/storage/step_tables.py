@@ -4,8 +4,6 @@ A search lists the steps that it lacks in `MissingSteps`. Python calls the model
 `ModelTables`. The kernels of `local_steps` then check these results and build the steps of a `StepBatch`.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from precede.checker.support.native.arrays import Int32s, Int64s

@@ -5,8 +5,6 @@ each entry, and a hash index `table`. Comments give the shape of one entry: n is
 number of 64-bit words in a mask.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple
 

@@ -6,8 +6,6 @@ main process numbers most values without ever building them. A mutable state tha
 key, too: each call of the model needs a new one anyway.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from enum import StrEnum
 from itertools import count, repeat

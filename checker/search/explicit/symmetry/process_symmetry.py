@@ -11,8 +11,6 @@ random runs must remain possible when they are permuted, and violate nothing new
 Each stored state was really reached from a stored parent, so a counterexample needs no permutation.
 """
 
-from __future__ import annotations
-
 from itertools import cycle, permutations
 from math import factorial
 from typing import Any

@@ -12,8 +12,6 @@ Each kind of hash starts from a small constant of its own. Terms are added where
 
 # mypy: disable-error-code="no-any-return"
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -3,8 +3,6 @@
 The inference starts from the initial state, and translates all methods again until no step gives a new type.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Looks up global names and attributes: fields, properties, methods and constants."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 import inspect

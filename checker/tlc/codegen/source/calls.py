@@ -1,7 +1,5 @@
 """Translates calls: tells functions, methods, classes and the standard library apart, and constructs objects."""
 
-from __future__ import annotations
-
 import logging
 import operator
 import sys

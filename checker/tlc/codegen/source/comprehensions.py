@@ -4,8 +4,6 @@ The *consuming function* is the built-in function that gets the items: `all(p(x)
 `\\A x \\in s : P(x)`, and a list comprehension has the consuming function `list`.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ A struct is any object with named fields, and becomes a TLA+ record: `state.cloc
 `[state EXCEPT !.clock[k + 1] = t]`. A key is a string for a field, and a `Value` for an index.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, replace
 from functools import partial

@@ -4,8 +4,6 @@ Python code is translated by executing it on expressions. For `if t: x = 1` and 
 and returns an `Outcome`: the variables at each exit, under its tests. `merge` then binds x to `IF t THEN 1 ELSE 2`.
 """
 
-from __future__ import annotations
-
 import ast
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence

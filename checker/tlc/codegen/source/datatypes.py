@@ -1,7 +1,5 @@
 """The inferred types of Python values. They decide which TLA+ operation an operator such as `-` or `in` stands for."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import reduce

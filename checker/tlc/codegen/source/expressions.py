@@ -3,8 +3,6 @@
 This module only takes the syntax apart, in Python's order of evaluation. `operators` has the meaning of each operation.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

@@ -5,8 +5,6 @@ that it changes: for `def take(q): return q.pop(0)`, `Take(q) == [q |-> Tail(q),
 the caller what to write back. Lambdas, functions that get one, or return a mutable part of an argument, are inlined.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import linecache

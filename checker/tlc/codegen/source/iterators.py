@@ -5,8 +5,6 @@ uses an iterator up, and it runs the code of a *lazy iterator*, such as a genera
 needed.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 from types import GeneratorType

@@ -5,8 +5,6 @@ like build a `Stream` of their items, which `collect` turns into a sequence. TLA
 of tla/ModelValues.tla.
 """
 
-from __future__ import annotations
-
 import bisect
 import copy
 import dataclasses

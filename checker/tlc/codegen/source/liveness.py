@@ -1,7 +1,5 @@
 """Finds the variables that code may read before it assigns them. A loop need not carry or return any other."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 

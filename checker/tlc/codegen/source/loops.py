@@ -7,8 +7,6 @@ r"""Translates `for` and `while`. The variables that an iteration changes are lo
 What is carried shows only when the body is translated. So `_infer` repeats that until nothing new turns up.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Sequence
 from dataclasses import replace

@@ -8,8 +8,6 @@ A value is *borrowed* if its object may also be stored at an unknown place, like
 lists and dicts that may hold it are its *home containers*. A change of the object must be repeated in each of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import reduce

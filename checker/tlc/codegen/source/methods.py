@@ -4,8 +4,6 @@
 which gives `queue` the new value `Tail(queue)`, and returns the `Value` of its first item.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -7,8 +7,6 @@ Each function gets translated operands, and returns a `Value`, or for a test its
 place, `context.vacate` gives each variable that refers to it (an alias) a value of its own; see `memory`.
 """
 
-from __future__ import annotations
-
 import ast
 import dataclasses
 import inspect

@@ -1,7 +1,5 @@
 """Prints TLA+ operators: chooses their names, orders them so that each follows those it uses, and breaks lines."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Iterable, Mapping, Sequence

@@ -4,8 +4,6 @@ r"""Translates the user's properties. Each function is translated like a method,
 function that may get packets and signals is translated once for each, so `isinstance(packet, Signal)` leaves no trace.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterator, Sequence
 from dataclasses import dataclass
 from typing import NoReturn

@@ -4,8 +4,6 @@ The effect of a statement is on the variables of the `Context`. Its `Outcome` sa
 by `return`, `break` or `continue`, or goes on ("next"); it is None if Python always raises.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """TLA+ expressions as trees, with constructors that simplify as a person would: `x - 1 + 1` is `x`."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

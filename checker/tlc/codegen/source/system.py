@@ -1,7 +1,5 @@
 """Writes the module of a translated model: first the algorithm, then the actions that connect it to the network."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 The functions get the syntax of the target and the translated `Value`, and update the variables in the `Context`.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable
 from functools import partial

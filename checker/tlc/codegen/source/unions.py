@@ -4,8 +4,6 @@ For x of the type `int | tuple`, `isinstance(x, int)` becomes `KindOf(x) = "int"
 apart by their lengths, or by their fields.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ the variable `state` with the path ("queue", 0). The functions build values from
 a value of several possible types to those that an operation accepts.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -8,8 +8,6 @@ A *named action* is what the user would name: `Send(1)` in `Next == \E p \in P :
 that only chooses among others, as Next does, or a process in a PlusCal translation, is followed into them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from itertools import count, pairwise

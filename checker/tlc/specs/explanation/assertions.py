@@ -1,7 +1,5 @@
 """Says in which step an assertion fails, and with which values. TLC's counterexample ends before that step."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 

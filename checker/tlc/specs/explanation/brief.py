@@ -4,8 +4,6 @@ A reason has the false formula with its witness, the false guards or the action 
 assignments that gave them their values, and the conditions of the steps that it names. It ranks nothing itself.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import NamedTuple

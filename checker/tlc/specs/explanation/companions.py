@@ -5,8 +5,6 @@ after it in its module or LET. The report on `I!Safe(p)` is then the call `I!Pre
 the substitutions of the instance. The user's own definitions stay as they are.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable

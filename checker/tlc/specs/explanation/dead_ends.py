@@ -4,8 +4,6 @@ They test primed variables against logged values, and may follow the log in a co
 at the test of the entry's name, so the guard of that one must come first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache
 from itertools import pairwise

@@ -5,8 +5,6 @@ every state on the loop, so it does not matter how the condition is written: for
 A run that stutters has a loop of one state.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Writes the report formula for a Boolean formula: the operands, cases and definitions that decide its value."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Turns the false guards of a state, and the conditions of its IFs, into lines of an explanation with their values."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Container, Iterator, Sequence

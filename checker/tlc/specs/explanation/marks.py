@@ -6,8 +6,6 @@ of interest. A *case* is the tuple of the values of the quantified variables aro
 to companion.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache

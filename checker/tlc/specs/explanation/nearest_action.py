@@ -9,8 +9,6 @@ After a false conjunct the next may be undefined, as in `q # <<>> /\ x' = Head(q
 pass skips such conjuncts, and a second one, which may fail, evaluates all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ...traces.action_names import GENERIC_NAME, name_action

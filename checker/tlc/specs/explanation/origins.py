@@ -6,8 +6,6 @@ variable. Following what those conjuncts read gives a short dynamic slice (Korel
 1988).
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Container, Iterator, Sequence

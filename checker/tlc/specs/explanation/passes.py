@@ -5,8 +5,6 @@ An *evaluation task* is one formula in one state. The tasks form a chain of stat
 FALSE.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

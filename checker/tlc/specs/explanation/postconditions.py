@@ -6,8 +6,6 @@ that counts the states of the greatest depth, and is false for the first of them
 goes on. At the end it evaluates a report formula on the postcondition.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from ...common.config_file import ConfigFile

@@ -8,8 +8,6 @@ All are explained in three steps:
 3. `stuck_runs` or `assertions` turns what TLC has printed into lines.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Turns the output of a report formula into the lines of an explanation, and finds the steps that set its values."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace

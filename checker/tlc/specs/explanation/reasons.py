@@ -1,7 +1,5 @@
 """Puts a reason together from the false formula and from what is known of the steps, and adds it to the trace."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ The guesses only order the lines of an explanation, and choose among them. They 
 its variables, those to the false guards that block them, those to the assignments to their variables, and so on.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Explains a counterexample of any kind, with one short run of TLC on its states."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

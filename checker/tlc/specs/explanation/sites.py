@@ -1,7 +1,5 @@
 """The print statements of a report formula. Each prints a value and the number of its `Site`, which explains it."""
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from typing import NamedTuple
 

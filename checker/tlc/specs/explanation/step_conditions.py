@@ -3,8 +3,6 @@
 The assignment that breaks an invariant is often right, and the mistake is in a condition that let it run.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 

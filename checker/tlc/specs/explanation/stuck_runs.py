@@ -15,8 +15,6 @@ action's *distance* says how indirectly it can influence the goal, and is infini
 is the values for which the property fails, such as p = 1; an action on other values *ignores* it.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Sequence

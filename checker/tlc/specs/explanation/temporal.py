@@ -5,8 +5,6 @@ run. That leaves `[]`, `<>` and the connectives, whose values on a run that ends
 (Markey and Schnoebelen, Model Checking a Path, 2003). If the property comes out true, there is no explanation.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Writes the report formulas that print the values in a comparison, and the part of a value that has the wrong type."""
 
-from __future__ import annotations
-
 from ..syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Level, Node
 from .companions import Callee, Companions
 from .sites import AccessPath, Kind, Site, Sites, write_if, write_sequence

@@ -9,8 +9,6 @@ A set, dict or queue is encoded by its entry keys. That is exact only if a key d
 conditions go to the callback `require`, which makes them proof obligations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace

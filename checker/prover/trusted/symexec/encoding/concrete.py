@@ -7,8 +7,6 @@
 `to_immutable` makes that form of a model's value, and `ValueReader` builds the same form from the formulas.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from enum import Enum
 from logging import Logger

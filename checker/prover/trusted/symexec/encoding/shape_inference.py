@@ -10,8 +10,6 @@ A number that is the number of a process gets the sort PROCESS. Joined with anot
 A value without a shape, or two shapes without a join, raise Unsupported.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from contextlib import suppress

@@ -9,8 +9,6 @@ its key. `arbitrary_value` builds the most general value of a shape from such fu
 that.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass

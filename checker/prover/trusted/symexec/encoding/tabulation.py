@@ -5,8 +5,6 @@
 The prover compares that with what Python has computed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import lru_cache
 from itertools import combinations

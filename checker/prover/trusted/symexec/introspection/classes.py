@@ -6,8 +6,6 @@ wrong in many ways: by `__getattr__`, a descriptor, a metaclass, or a changed co
 the special methods that are translated, and raises Unsupported for a class with any other.
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 import copyreg

@@ -5,8 +5,6 @@ field by field. Options such as a validator, and changes of the class after its 
 check raises Unsupported for such a class.
 """
 
-from __future__ import annotations
-
 import ast
 import dataclasses
 import inspect

@@ -1,7 +1,5 @@
 """Gives the symbolic evaluator the syntax tree of a function, with the statements that it does not know rewritten."""
 
-from __future__ import annotations
-
 import builtins
 from types import FunctionType
 

@@ -6,8 +6,6 @@ objects that it calls are its *logger parts*. Only the handlers and formatters o
 a record at once, and catch their own errors. The streams of the standard library and of installed packages are trusted.
 """
 
-from __future__ import annotations
-
 import io
 import logging
 import re

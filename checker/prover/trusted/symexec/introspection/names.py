@@ -7,8 +7,6 @@ The prover uses that to find the local variables of a function, and those that a
 function or a comprehension has a scope of its own, and its assignments do not count outside it.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TypeVar

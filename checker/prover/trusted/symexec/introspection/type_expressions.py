@@ -5,8 +5,6 @@ no code of the user and raises nothing. `Clock[int]` could call a user's `__clas
 NameError. So each part of the expression is really evaluated here, after its operands have been found harmless.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import inspect

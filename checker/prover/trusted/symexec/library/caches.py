@@ -11,8 +11,6 @@ If one may fail, the model is refused. A cached method has the `Model` among its
 is known of each cache across all calls.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator
 from contextlib import suppress

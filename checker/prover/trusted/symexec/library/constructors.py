@@ -11,8 +11,6 @@ in the vectors that the numbers will index. A Counter or a defaultdict has a `De
     defaultdict(lambda: [0] * n)    an empty dict with Default(defaultdict, PerProcess(list, is_padded=False))
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict, defaultdict
 from types import GenericAlias
 from typing import get_args

@@ -8,8 +8,6 @@ is known. The *priority* of an item consists of the numbers with which it begins
     heappop(Q)                  that item, and Q keeps the items with another priority
 """
 
-from __future__ import annotations
-
 import ast
 import heapq
 from typing import Any

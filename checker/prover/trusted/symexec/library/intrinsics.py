@@ -13,8 +13,6 @@ Unsupported for the others:
 The arguments are symbolic values, so a flag such as `is_rotated` is the term TRUE or FALSE.
 """
 
-from __future__ import annotations
-
 from collections import deque
 
 from ...assumptions import SHALLOW_RECURSION

@@ -6,8 +6,6 @@ Items can be paired by position only if their sequences have one *sequence layou
 for each process, or that and one more in front. `zip(V, W)` is the vector whose item for p is (V(p), W(p)).
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 from functools import partial

@@ -9,8 +9,6 @@ former may repeat those of a set.
 `set.union(a, b)` and `heapq.heappush(queue, x)`.
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 import dataclasses

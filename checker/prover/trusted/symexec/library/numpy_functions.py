@@ -8,8 +8,6 @@ Items are of the SMT sorts INT or BOOL. NumPy's default type, float, is refused.
 arrays are represented.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from dataclasses import replace

@@ -8,8 +8,6 @@ effects and their possible errors. All loggers are one symbolic value, `LOGGER`.
 the model is refused (see `introspection.log_handlers`).
 """
 
-from __future__ import annotations
-
 import logging
 from typing import Any
 

@@ -6,8 +6,6 @@ The contents of a symbolic value are unknown, but its class is known, so a test 
     isinstance(entry, tuple)      the formula "entry is not None", if the entry is a tuple or None
 """
 
-from __future__ import annotations
-
 import operator
 from abc import ABCMeta
 from collections import OrderedDict

@@ -10,8 +10,6 @@ induction every iteration does, and the loop appends all these additions in the 
 left to the evaluator.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from contextlib import suppress

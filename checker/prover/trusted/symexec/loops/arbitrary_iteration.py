@@ -5,8 +5,6 @@ their order is irrelevant. This module gives the variables these final values. A
 error as its value, so code that reads it is refused. That keeps the prover's formulas exact.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import deque
 from dataclasses import replace

@@ -13,8 +13,6 @@ order is tracked, is the true first entry taken.
 The base class `ExecutionPath` (see `paths`) finds the paths and their guards.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress

@@ -23,8 +23,6 @@ The loop may stand in a helper, or in a generator inside `list(...)`. These limi
 - A recursive function must be only a `for` loop, and must not call itself with the next entry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace

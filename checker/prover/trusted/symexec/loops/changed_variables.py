@@ -13,8 +13,6 @@ code reads the variable.
 change of an object when it happens.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterable
 

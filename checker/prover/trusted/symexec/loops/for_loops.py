@@ -9,8 +9,6 @@ The items are computed before the loop, whereas Python reads them while it runs.
 is refused (see `loop_sources`).
 """
 
-from __future__ import annotations
-
 import ast
 from dataclasses import replace
 from typing import NamedTuple

@@ -8,8 +8,6 @@ Handling one arbitrary `p` counts as a whole iteration of the buffer loop. That 
 of `ready` as they are, and if the code around the inner loop could as well run once for each entry.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Sequence
 from contextlib import suppress

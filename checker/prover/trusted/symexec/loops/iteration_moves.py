@@ -8,8 +8,6 @@ The prefix of an SMT function's name tells where its value comes from: STATE, PR
 VARIABLE_PREFIX (a variable of the loop), RESULT_PREFIX (a list of results), CONTROL or SIGNAL (the received packet).
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from ...smt import terms as smt

@@ -13,8 +13,6 @@ unknown value, a *home probe*. `find` then sees where the returned state has it.
 this file, `at` is the `PartPath` of a part of a variable, and `call` is one way through the method's branches.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from itertools import product

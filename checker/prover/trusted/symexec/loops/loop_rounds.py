@@ -9,8 +9,6 @@ are, and their shapes, shows only when the body runs. So the rounds repeat until
 `arbitrary_iteration` derives the effect of the whole loop from that last round.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import deque
 from dataclasses import dataclass, field

@@ -10,8 +10,6 @@ body, the caller asks `disturbs_source`. If so, it refuses the loop, unless `eva
 stay the same.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 

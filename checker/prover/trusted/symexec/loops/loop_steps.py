@@ -23,8 +23,6 @@ The translation works on assumptions that executing the body may refute. It then
   that `protocol.state` has changed, and repeats the whole model.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from contextlib import suppress

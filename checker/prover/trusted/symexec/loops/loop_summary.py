@@ -14,8 +14,6 @@ that it changes only at i == k, so k is the *write key*, and putting i for k giv
 max(V(i), T(i)).
 """
 
-from __future__ import annotations
-
 from ...smt import terms as smt
 from ...smt.solver import is_valid
 from ...smt.terms import Symbol, Term

@@ -4,8 +4,6 @@
 unknown value. A `prototype` is an earlier value of the variable, whose structure and types later ones follow.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 

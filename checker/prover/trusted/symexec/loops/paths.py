@@ -12,8 +12,6 @@ formula under which it is taken. A path is found by running the code again from 
 The guard is not `evaluator.path`: that remains the condition of the enclosing `if` statements that are merged as usual.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterator, Sequence
 

@@ -22,8 +22,6 @@ if no entry ahead of p is urgent`. A loop that can be translated in this way is 
 From that effect it derives each flag at the start of an iteration, as above, and then all values after the loop.
 """
 
-from __future__ import annotations
-
 import ast
 from contextlib import suppress
 from dataclasses import replace

@@ -19,8 +19,6 @@ method, provided that the recursion terminates.
 3. `RecursiveCalls.split` takes the call out of the step, and adds a handler for the iterations (see `recursion_steps`).
 """
 
-from __future__ import annotations
-
 import ast
 from copy import copy
 from types import FunctionType

@@ -10,8 +10,6 @@ stores it, but took the argument straight from a field, then that field serves, 
 The SMT functions with the role ARGUMENT stand for the changing arguments (see `recursion_summary`).
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from ...smt import terms as smt

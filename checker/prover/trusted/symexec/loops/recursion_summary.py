@@ -14,8 +14,6 @@ records the call and its arguments. `CallSite` finds the placeholder again, and 
 That is sound only if nothing happens after the inner call but handing its result on, which `extract_iteration` checks.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from types import FunctionType
 from typing import NamedTuple

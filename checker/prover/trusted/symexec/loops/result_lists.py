@@ -10,8 +10,6 @@ The body runs on an `opaque_sequence`, whose earlier items it cannot use, and `a
 Then `ResultLists` checks that the code after the loop passes these items on one by one, and in their order.
 """
 
-from __future__ import annotations
-
 from functools import cache, partial
 
 from precede.models import Signal

@@ -6,8 +6,6 @@ for p in queue:
         waiting.remove(p)      # `waiting` keeps the items that no iteration removes
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -16,8 +16,6 @@ scalars are represented like Python's. Once a model uses arrays (`translation.us
 so the functions at the end refuse the operations in which the two differ.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from dataclasses import dataclass, replace

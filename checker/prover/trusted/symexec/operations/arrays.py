@@ -9,8 +9,6 @@ NumPy's view. Other views, such as a column, are only snapshots. To stay sound, 
 reading it after its array has changed.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from dataclasses import replace

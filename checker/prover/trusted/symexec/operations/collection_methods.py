@@ -10,8 +10,6 @@ has after a method that changes it; the module `mutation` stores them.
 Where Python could raise an error, `evaluator.raise_unless` also tells an enclosing `try` of it.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import deque
 from dataclasses import dataclass, replace

@@ -8,8 +8,6 @@ A copy has the same contents without their origins, and so is a new object:
 A copy for which that would not be exact is refused.
 """
 
-from __future__ import annotations
-
 from .. import values as sym
 from ..context import Guarantee, Translation
 from ..errors import Unsupported

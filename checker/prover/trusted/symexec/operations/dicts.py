@@ -10,8 +10,6 @@ A dict is a collection of pairs (key, value). For `d = {p: V[p] for p in process
 equal. A dict whose keys are fixed strings is a struct instead, so that its values can have different types.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from dataclasses import replace
 

@@ -8,8 +8,6 @@ formatting raises no error and changes nothing:
     f"{count}"          requires that the number stays within the digits that `str` accepts (`require_within`)
 """
 
-from __future__ import annotations
-
 import inspect
 import re
 import string

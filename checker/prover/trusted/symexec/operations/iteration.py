@@ -10,8 +10,6 @@ items:
 Branches do not say in which order the items come. Code that depends on an order that is not known is refused.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress

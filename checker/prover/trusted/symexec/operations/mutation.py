@@ -9,8 +9,6 @@ every name of the object sees them. Its last argument names the change, such as 
 recognises a collection that only grows.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import deque
 from typing import Any

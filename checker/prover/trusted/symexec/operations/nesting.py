@@ -17,8 +17,6 @@ writes, and so misses no chain. The only parts that a value does not show are un
 once, unless they are numbers, and so does an object of a class that has such a field.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from .. import values as sym

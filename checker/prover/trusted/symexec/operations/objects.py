@@ -8,8 +8,6 @@
 That ends in `write_heap_var`, which stores it.
 """
 
-from __future__ import annotations
-
 from precede.models import Message
 from ...smt import terms as smt
 from .. import values as sym

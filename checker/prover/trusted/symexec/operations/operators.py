@@ -7,8 +7,6 @@
 An operator that has no exact formula, such as `/`, is refused.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from typing import Any

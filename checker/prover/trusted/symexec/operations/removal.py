@@ -9,8 +9,6 @@ formulas know identities only in part. So the test is enclosed between two formu
 Under that obligation exactly one item goes, whatever the order of the list.
 """
 
-from __future__ import annotations
-
 import itertools
 from dataclasses import replace
 from typing import NamedTuple

@@ -7,8 +7,6 @@
 Of a queue, only the first item can be taken or cut off.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple

@@ -8,8 +8,6 @@ For `S = {p for p in processes if ready[p]}`:
     len(S) == n     not exists p: not ready(p)
 """
 
-from __future__ import annotations
-
 import ast
 from functools import partial, reduce
 

@@ -10,8 +10,6 @@ The argument `op` is always "min" or "max". Where a tie would make the result de
 rules it out.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from dataclasses import replace

@@ -17,8 +17,6 @@ own log handlers (`log_handlers`), and code in annotations (`type_expressions`).
 raise an error only for huge ones, which `magnitudes` rules out.
 """
 
-from __future__ import annotations
-
 import ast
 from types import FunctionType
 from typing import Any

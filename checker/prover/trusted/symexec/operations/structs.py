@@ -7,8 +7,6 @@ A constructor that the user has written, and `__post_init__`, are executed like 
 has generated is imitated.
 """
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import Any
 

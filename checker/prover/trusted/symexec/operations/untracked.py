@@ -18,8 +18,6 @@ Formatting a huge number raises an error, so `translation.magnitudes` keeps one 
 (UNTRACKED), and one for those in ranges, sets and dicts (KEYS).
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter, deque
 from itertools import product

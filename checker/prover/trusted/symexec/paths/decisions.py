@@ -6,8 +6,6 @@
 Leaving a test undecided is sound too: its sides are then merged as usual.
 """
 
-from __future__ import annotations
-
 import ast
 from contextlib import AbstractContextManager
 

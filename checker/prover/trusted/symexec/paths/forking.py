@@ -5,8 +5,6 @@ exclude each other. A path that cannot be translated, such as one on which a loo
 It becomes the obligation that no run takes it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from ...smt import terms as smt

@@ -5,8 +5,6 @@ buffer.insert(0, p)       Python's own method rearranges the symbolic items
 range(len(buffer))        its numbers are listed
 """
 
-from __future__ import annotations
-
 from collections import deque
 from contextlib import suppress
 from dataclasses import replace

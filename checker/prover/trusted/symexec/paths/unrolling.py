@@ -9,8 +9,6 @@ and no later code may read. The order of the items is unknown, so the others mus
 sender's iteration. Any other loop over an unknown number of items is summarised as usual.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from contextlib import suppress

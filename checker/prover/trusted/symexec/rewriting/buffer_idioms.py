@@ -27,8 +27,6 @@ This module recognises the loops, and `queue_rotations` and `indexed_entries` re
 syntax. For conditions on values they insert checks (see `library.intrinsics`), which may refuse the model.
 """
 
-from __future__ import annotations
-
 import ast
 from contextlib import suppress
 from typing import NamedTuple

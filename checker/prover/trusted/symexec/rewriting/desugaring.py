@@ -12,8 +12,6 @@ the proof must establish, or a second use of a value, which is refused for an it
 cases in which the new code would differ.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterable, Iterator

@@ -9,8 +9,6 @@ The prover can describe "some entry of Q" by a formula, but not its position. In
 calls a function of `library.intrinsics`, which also checks that the queue has not changed since the loop began.
 """
 
-from __future__ import annotations
-
 import ast
 from copy import deepcopy
 from typing import Any

@@ -12,8 +12,6 @@ Patterns of values, names, sequences, mappings and classes are supported. A `mat
 is, and the evaluator then refuses it.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections import deque

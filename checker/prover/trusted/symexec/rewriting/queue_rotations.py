@@ -10,8 +10,6 @@ In between, the queue has other contents than in Python. So the new code calls `
 may forget its order. The examples below leave these calls out.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import deque
 from collections.abc import Callable

@@ -16,8 +16,6 @@ formatting them is safe. Only errors that an `except` or a `suppress` of the fil
 loop harder to summarise.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from typing import NamedTuple

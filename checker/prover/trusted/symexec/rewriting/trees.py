@@ -5,8 +5,6 @@ one. So `build_call(len, x)` calls the real `len`, whatever that name means in t
 its name, so that it cannot clash with one of the model.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from typing import Any

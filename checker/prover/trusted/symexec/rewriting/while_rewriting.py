@@ -12,8 +12,6 @@ evaluator refuse the others. For example, it refuses a second use of an iterator
 list. `scope` is that of the function with the loop.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Sequence

@@ -9,8 +9,6 @@ again whenever other code has run since it was evaluated. An object that is abou
 a list is while a loop appends to it; `evaluate_target` allows for that.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from contextlib import suppress

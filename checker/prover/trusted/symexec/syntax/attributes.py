@@ -8,8 +8,6 @@ The model's own fields and the globals are concrete Python values, which `to_sym
 look-up could run unknown code, such as a descriptor, is refused.
 """
 
-from __future__ import annotations
-
 import inspect
 from abc import ABCMeta
 from types import ClassMethodDescriptorType, FunctionType, MethodDescriptorType, ModuleType, WrapperDescriptorType

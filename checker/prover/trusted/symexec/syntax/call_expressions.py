@@ -7,8 +7,6 @@ A few calls also depend on how they are written, which no value shows:
     next(it, None) is None   it does not matter which item comes first
 """
 
-from __future__ import annotations
-
 import ast
 from collections import deque
 from types import FunctionType

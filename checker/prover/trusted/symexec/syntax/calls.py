@@ -13,8 +13,6 @@ A generator function is run at once, and collects its items in the hidden variab
 gives the same only if it changes no object. So its changes are refused, except in `list(generator())`.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Sequence
 from contextlib import nullcontext

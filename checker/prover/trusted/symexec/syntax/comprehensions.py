@@ -10,8 +10,6 @@ A clause `for x in xs if test` maps each x to a tuple of one item, or of none if
 result. `map_items` refuses code that changes an object, so evaluating it once in place of once per item is exact.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Sequence
 from functools import partial

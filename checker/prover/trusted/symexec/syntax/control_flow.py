@@ -8,8 +8,6 @@
 Mutable objects keep their contents in heap variables, so they are merged like any other variable.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 

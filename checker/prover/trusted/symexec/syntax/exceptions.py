@@ -15,8 +15,6 @@ look-up, and if Python makes the look-up exactly once. Any other look-up remains
 the proof then shows that it never raises. A `raise` statement counts as a look-up that always fails.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 from contextlib import suppress

@@ -8,8 +8,6 @@ The test is meanwhile part of the path condition, so the obligation of `d[k]`, "
 `k in d`.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import deque
 from collections.abc import Sequence

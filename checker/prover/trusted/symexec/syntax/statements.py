@@ -7,8 +7,6 @@ A statement changes the variables of the current scope, and returns a `Flow`:
     assert x > 0    a proof obligation: x > 0 wherever this line is reached
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import sys

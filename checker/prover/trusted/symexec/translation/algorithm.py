@@ -9,8 +9,6 @@ methods store. So all methods are executed again, and the shapes widened to cove
 The same rounds find the `Sharing`: the places at which a stored object may have two references.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import combinations

@@ -14,8 +14,6 @@ proper subset has a smaller `len`. The iterations of a `for` loop must be indepe
 to each list or dict. The model must not buffer carried messages, nor have a `while` loop over a buffer.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -13,8 +13,6 @@ A field is named by its path, such as "state.stats.delivered". `translation.book
 shape of an untracked field is the constant `Fixed(Untracked(...))`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -6,8 +6,6 @@ A `Decoder` has such an expression with its formula. It may read only the copy a
 no other method changes. `delta_encoding` then lets the sender evaluate the same formula.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from dataclasses import dataclass

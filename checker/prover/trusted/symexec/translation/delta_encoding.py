@@ -17,8 +17,6 @@ One field, which only `receive` changes, must hold the rebuilt values. The chann
 no packet waits. That the receiver rebuilds the sender's value is tested, and not proved.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ SymbolicProtocol    the model, with the types of its state and its packets
       Transmission  packets that the step sends
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field

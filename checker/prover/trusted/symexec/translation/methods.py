@@ -9,8 +9,6 @@ Each Step that a method can return becomes a `Move` of its `Handler`. Meanwhile 
 the state, of the control information, and of each kind of signal.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterator
 from functools import partial

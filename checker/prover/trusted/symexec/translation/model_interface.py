@@ -8,8 +8,6 @@ the rest of the prover reads the formulas:
                               `d in dests` is DEST(SENDER, NUMBER, d)
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from precede.checker.core.model_hooks import find_hooks

@@ -11,8 +11,6 @@ delivers the packet that it gets or leaves it in the network. No process receive
 3. As 2, but the step of `receive` includes the first iteration, which delivers the new packet.
 """
 
-from __future__ import annotations
-
 import ast
 from contextlib import suppress
 from dataclasses import replace

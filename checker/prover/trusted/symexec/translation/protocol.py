@@ -12,8 +12,6 @@ state, the packets and the deliveries of each step as symbol cells. The rules th
 has this process as its sender", become proof obligations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -12,8 +12,6 @@ have 5 iterations, and a function may be 4 calls deep in itself. A loop over a q
 an empty queue.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any

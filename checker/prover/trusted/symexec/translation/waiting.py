@@ -8,8 +8,6 @@ code has taken a step, however. So the proof must show that this step
 - has changed no variable on which the rule depends. It may count arrivals, for example.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator, Sequence

@@ -11,8 +11,6 @@ and the formulas describe only a process's state. So `as_constant` marks it as a
 value of another type, such as a float, raises Unsupported.
 """
 
-from __future__ import annotations
-
 import logging
 from types import ModuleType
 from typing import Any

@@ -8,8 +8,6 @@ Each result equals the original in Python if n is the size, which the theory the
 else can lose a proof, but cannot give a false one. If `size` is None, every function returns what it was given.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 

@@ -10,8 +10,6 @@ Each formula is exact. Where Python's answer depends on something that the value
 objects, Unsupported is raised.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import combinations, compress, product

@@ -13,8 +13,6 @@ A change that some name of the object would miss is refused. An object place, su
 lies in a value. `sites` says when two sites overlap.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace

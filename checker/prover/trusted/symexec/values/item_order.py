@@ -7,8 +7,6 @@ The functions here work out which flags a result keeps. Dropping a flag is alway
 order is refused, or must be proved to have only one item.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import takewhile
 

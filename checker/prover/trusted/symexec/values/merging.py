@@ -8,8 +8,6 @@
 The origins of mutable values are merged too. Values of unlike types cannot be merged, and raise Unsupported.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Any
 

@@ -7,8 +7,6 @@ The formulas also know values only up to `==`. Python knows more: `1 == True`, y
 two, and later code can tell which. Such values are called *confusable*.
 """
 
-from __future__ import annotations
-
 from itertools import combinations_with_replacement, compress, product
 from types import FunctionType
 from typing import Any

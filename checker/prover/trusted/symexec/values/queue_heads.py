@@ -8,8 +8,6 @@ them. For the queue `(k, t) for k, t if Q(k, t)`, `queue[0]` is `(k0, t0)` with 
 An *item key* is the tuple of the values of the bound variables, here (k, t).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -5,8 +5,6 @@
 S | {x}                                       the branches of S, and one without variables whose item is x
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import copy

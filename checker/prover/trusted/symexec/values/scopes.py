@@ -11,8 +11,6 @@ collection or an object:
     clock[:k]                Slice
 """
 
-from __future__ import annotations
-
 import ast
 from dataclasses import dataclass
 from types import FunctionType

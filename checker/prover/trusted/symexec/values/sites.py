@@ -13,8 +13,6 @@ identities are lost. That stays sound, because all code that could notice an unt
 - Two sites *overlap* if they have an ancestor in common. After a change of one, reading the other is refused.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace

@@ -9,8 +9,6 @@ with the Boolean terms that choose among them:
 A constant string stays a plain `str`, and a constant member of an Enum is an `EnumWord`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import Enum

@@ -12,8 +12,6 @@ evaluates the axioms in real runs.
 A *message group* is the set of a message's sender and its destinations. Some algorithms keep a counter for each group.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from functools import cache
 from typing import NamedTuple

@@ -11,8 +11,6 @@ The induction runs up to the first violation of causal order. So only deliveries
 conjunct, and the first goal shows that there are no others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import product
 

@@ -9,8 +9,6 @@ unchanged.
 That is sound only if nothing can notice the new numbers, which `EventConditions.covers` tests.
 """
 
-from __future__ import annotations
-
 from precede.checker.core.problem import Problem
 from ...smt import terms as smt
 from ...smt.terms import DEST

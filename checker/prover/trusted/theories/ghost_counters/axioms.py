@@ -11,8 +11,6 @@ attaches "the number of packets that I have transmitted to d", for example, the 
 of causal order. tests/prover/test_ghost_counters.py evaluates every axiom in random runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 

@@ -20,8 +20,6 @@ Delivery needs that the oldest packet in transit never waits; with a token, the 
 `fifo-delivery` and `fifo-arrival` if a step transmits several packets to one receiver, or transmits in a loop.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cache

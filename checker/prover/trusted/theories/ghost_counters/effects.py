@@ -5,8 +5,6 @@ NOW, and the copies see them with one more packet counted. The proof chooses tha
 before the copies (`signals_first`), or all come after them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import NamedTuple

@@ -6,8 +6,6 @@ while one process has it, or while it is in transit, no other process sends: the
 induction step is `Token.is_conserved`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -16,8 +16,6 @@ The model's `Traffic` decides how much is assumed of packets:
 The `role` of a model's function is the beginning of its name, STATE or CONTROL.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from ...smt import terms as smt

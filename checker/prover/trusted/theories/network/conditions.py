@@ -23,8 +23,6 @@ steps; and `rendezvous`, if all copies leave in `send`. It does not cover:
 - Delivery with relays, if `receive` makes copies wait.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cache, cached_property, partial

@@ -20,8 +20,6 @@ Both properties stay open if a relay needs a step of `internal` that delivers no
 makes packets wait on a FIFO channel.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from precede.checker.core.bounds import Bounds

@@ -14,8 +14,6 @@ one of two places, and the conditions of this file exclude both:
 Z3 proves the single conditions; the argument that joins them is not mechanised.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from graphlib import CycleError, TopologicalSorter
 

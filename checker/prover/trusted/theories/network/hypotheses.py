@@ -6,8 +6,6 @@ channel guarantees. On the channel `fifo`, only a packet that its receiver refus
 none may. On `rendezvous`, a send and its receipts are one step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 

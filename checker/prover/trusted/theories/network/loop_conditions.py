@@ -15,8 +15,6 @@ A *timer* is an internal step that moves no message. A loop may read the argumen
 the sender of the packet; OUTER_VARIABLES maps each to the name that it has inside an iteration.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from ...smt import terms as smt

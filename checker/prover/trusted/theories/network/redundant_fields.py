@@ -13,8 +13,6 @@ same. The same induction proves that, of a field of the control information that
 *varying*: it belongs to one packet. `global_symbol(f)(k, t, d)` is the field f on the packet that takes k.t to d.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from precede.models import Message

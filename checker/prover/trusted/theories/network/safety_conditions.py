@@ -10,8 +10,6 @@ to ME in its causal past that ME lacks, each once and in causal order. That prov
 message in the batch precedes the packet's message too, so it was delivered earlier or stands earlier in the batch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import product

@@ -5,8 +5,6 @@ delivers its copy, for example, ARRIVED also holds of THIS_COPY, and KNOWN(ME, k
 what the message knows. tests/prover/test_network_axioms.py checks the transitions in real runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -12,8 +12,6 @@ m1, passes a barrier, and sends m2 and m3, then m1 is awaited and m2 is merely k
 are barriers. The axioms hold for any choice, as tests/prover/test_weak_order_axioms.py checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 

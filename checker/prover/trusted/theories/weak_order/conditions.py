@@ -9,8 +9,6 @@ since the guard of `receive` is false until the plan allows the delivery. All ot
 It is only a guess: with a wrong one, `_plan_conditions` fail.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from enum import StrEnum
 from functools import cache

@@ -4,8 +4,6 @@ Its argument `past` differs from the one in ../user_properties.py in one point: 
 past do not tell what was delivered, so a separate predicate does.
 """
 
-from __future__ import annotations
-
 from precede.checker.core.causal_past import Sent
 from precede.models import Model
 from ...smt import terms as smt
