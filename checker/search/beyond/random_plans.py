@@ -33,6 +33,8 @@ MAX_WIDE_CROWD = 18
 """With more processes, a round in which each sends to all may use up the work of its size."""
 MAX_CHAIN = 8
 MAX_CLOSING_SENDS = 4
+QUIET_PERIOD = 3
+"""One of so many endings has faults in a row, after which nothing is sent."""
 
 
 class Trial:
@@ -89,7 +91,12 @@ class Trial:
         earlier = list(dict.fromkeys(send for phase in (*opening[-1:], *phases) for send in phase.sends))
         closing = (*earlier[: MAX_CLOSING_SENDS - 1], self._draw_send(random.choice(self._cast), self._width))
         order = random.choice(ORDERS) if number else last.order
-        return [*phases, Phase(self._list_sends(closing), order=order, seed=random.getrandbits(16))]
+        end = Phase(self._list_sends(closing), order=order, seed=random.getrandbits(16))
+        if self._faults and number % QUIET_PERIOD == QUIET_PERIOD - 1:
+            # Later messages often make up for what faults have lost, so here they strike the last send and its relays.
+            faults = tuple(Fault(random.choice(self._faults), delay, True) for delay in range(1, random.randint(2, 4)))
+            return [*phases, end, Phase(end.sends[-1:], faults=faults, seed=end.seed)]
+        return [*phases, end]
 
     def _list_sends(self, sends: Sequence[Send]) -> tuple[Send, ...]:
         """Leave out the sends of a process that is in no group."""
