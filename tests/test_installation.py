@@ -68,7 +68,7 @@ def select(lines, system):
     return [need for need in lines if need.marker is None or need.marker.evaluate(markers)]
 
 
-def test_every_system_gets_one_locked_version_of_all_but_three_packages():
+def test_every_system_gets_one_locked_version_of_all_but_two_packages():
     needs = [*map(Requirement, SECOND_COMMAND)]
     locked = [Requirement(line) for line in LOCK.read_text("utf-8").splitlines() if not line.startswith("#")]
     missing = set()
@@ -78,7 +78,7 @@ def test_every_system_gets_one_locked_version_of_all_but_three_packages():
             (pin,) = (specifier for pin in pins if pin.name == need.name for specifier in pin.specifier)
             assert pin.version in need.specifier, (system, need)
         missing |= {(name, system) for name in {n.name for n in needs} - {n.name for n in selected}}
-    assert missing == {("llvmlite", "macOS 13, Intel"), ("numba", "macOS 13, Intel"), ("uvloop", "Windows, x64")}
+    assert missing == {("llvmlite", "macOS 13, Intel"), ("uvloop", "Windows, x64")}
 
 
 def test_every_system_but_linux_on_arm_is_tested_with_the_z3_that_users_get():

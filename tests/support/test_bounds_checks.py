@@ -3,7 +3,14 @@
 With PRECEDE_BOUNDS_CHECKS=1, Numba compiles the kernels with bounds checks, and no cached code is loaded. That takes
 minutes for each engine, so only the main ones run here. `test_python_mode.py` runs every kind of job with NumPy's
 bounds checks.
+
+Numba lags behind NumPy, so it is no dependency of the tests. It is installed apart, with the NumPy that it needs.
 """
+
+import os
+import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 
@@ -22,8 +29,22 @@ JOBS = (
 """These are large enough to make the tables grow, and the model `null` has counterexamples."""
 
 
-def test_bounds_checks_change_no_answer(tmp_path):
+@pytest.fixture(scope="module")
+def numba_folder(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("numba")
+    subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--target", folder, "numba"], check=True)
+    return str(folder)
+
+
+def test_bounds_checks_change_no_answer(numba_folder, tmp_path):
     native = run_jobs(JOBS, tmp_path / "native", PRECEDE_BOUNDS_CHECKS="0")
-    checked = run_jobs(JOBS, tmp_path / "checked", PRECEDE_BOUNDS_CHECKS="1", NUMBA_OPT="0")
+    checked = run_jobs(JOBS, tmp_path / "checked", PRECEDE_BOUNDS_CHECKS="1", NUMBA_OPT="0", PYTHONPATH=numba_folder)
     assert checked.answers == native.answers
     assert checked.native_kernels == 0 and native.native_kernels > 20
+
+
+def test_numbers_follow_the_rules_of_numba(numba_folder):
+    command = [sys.executable, "-m", "tests.common.oracles.numba_arithmetic"]
+    variables = os.environ | {"PYTHONPATH": numba_folder}
+    output = subprocess.check_output(command, cwd=Path(__file__).parents[2], env=variables, text=True)
+    assert output == "25 pairs of types agree\n"

@@ -1,6 +1,5 @@
-"""Tests of the compiler of kernels: control flow against Python, and the rules for numbers against Numba."""
+"""Tests of the compiler of kernels against Python. test_bounds_checks.py compares its arithmetic with Numba's."""
 
-import runpy
 import subprocess
 import sys
 from fractions import Fraction
@@ -162,44 +161,3 @@ def test_a_kernel_aborts_where_python_raises(statement: str, tmp_path: Path) -> 
     (tmp_path / "program.py").write_text("\n".join(lines))
     ended = subprocess.run([sys.executable, "program.py"], cwd=tmp_path, capture_output=True, text=True)
     assert ended.stdout == "3\n" and ended.returncode not in (0, 1)
-
-
-DTYPES = ["bool", "int32", "int64", "uint8", "uint64"]
-
-EXPRESSIONS = [
-    *(f"a {operator} b" for operator in ("+", "-", "*", "//", "%", "&", "|", "^", "<", "<=", "==", "!=", ">", ">=")),
-    *("a << (b & 31)", "a >> (b & 31)", "a / (abs(np.int32(b)) % 5 + 1)", "min(a, b)", "max(a, b)", "a if i else b"),
-    *("a and b", "a or b", "~a", "not a", "np.int32(a)", "np.uint8(a)", "np.uint64(a)", "np.int64(a)", "np.bool_(a)"),
-    *("a + 0x9E3779B97F4A7C15", "a > 0", "a != -1", "(a & 7) * 0.5"),
-]
-
-
-@pytest.mark.release_only
-@pytest.mark.slow
-@pytest.mark.sample(10)
-@pytest.mark.parametrize("dtypes", list(product(DTYPES, repeat=2)), ids="-".join)
-def test_numbers_follow_the_rules_of_numba(dtypes: tuple[str, str], tmp_path: Path) -> None:
-    """Each result is stored as a float too, which shows whether its type is signed."""
-    pytest.importorskip("numba")  # it has no wheel for Intel Macs
-    from precede.checker.support.native.bounds_checks import CheckedKernel
-
-    lines = ["import numpy as np", "def compute(first, second, i, j, bits, floats):", "  a, b = first[i], second[j]"]
-    is_mixed = "uint64" in dtypes and any(dtype.startswith("int") for dtype in dtypes)
-    for place, expression in enumerate(EXPRESSIONS):
-        if is_mixed and expression in ("min(a, b)", "max(a, b)", "a if i else b", "a and b", "a or b"):
-            continue  # refused, where Numba rounds to floats
-        lines += [f"  floats[{place}] = {expression}", f"  if floats[{place}] < 4e18: bits[{place}] = {expression}"]
-    (tmp_path / "generated.py").write_text("\n".join(lines))
-    namespace = runpy.run_path(str(tmp_path / "generated.py"))
-    function = namespace["compute"]
-    function.__globals__.update(namespace)
-    numbers = np.array([0, 1, 2, 7, 200, -1, -7, 2**31 - 1, 1 - 2**31, 2**53 + 1, -(2**61)])
-    first, second = (numbers.astype(dtype) for dtype in dtypes)
-    both = kernels.kernel(function), CheckedKernel(function, False, NotImplemented)
-    for i, j in product(range(len(numbers)), repeat=2):
-        results = []
-        for compiled in both:
-            bits, floats = np.zeros(len(EXPRESSIONS), np.int64), np.zeros(len(EXPRESSIONS))
-            compiled(first, second, i, j, bits, floats)
-            results.append(dict(zip(EXPRESSIONS, zip(bits.tolist(), floats.tolist(), strict=True), strict=True)))
-        assert results[0] == results[1], (first[i], second[j])
