@@ -42,10 +42,11 @@ from ..loading.user_code import format_exception, raise_if_stop
 from ..model_hooks import find_hooks
 from ..protocols import MAX_CUT_PACKETS, AtomicDelivery, OptionalStep, atomic, is_crash_notice
 from ..result import LabelCount
-from .code_analysis.key_layouts import StoredState
+from ..value_keys import NOT_DECODED
+from .code_analysis.key_layouts import KeyLayouts, StoredState
 from .code_analysis.order_probes import OTHER_ORDER, seen
 from .code_analysis.reachable import NotAnalysable
-from .code_analysis.single_calls import SingleCaller, VariableChanged, remove_patch
+from .code_analysis.single_calls import PlainReceipt, SingleCaller, VariableChanged, remove_patch
 from .contract import SIGNAL_METHOD
 from .endless_calls import find_endless_calls
 from .full_checks import checks_every_call
@@ -118,7 +119,8 @@ class ModelCalls(RepeatedCalls):
             self._pure = PureModel(self.model)
         self.identity = self._pure.identity
         self._is_plainly_direct = self.model.direct and not self.model.semantic
-        self._valid_facts = set()  # this and `_is_plainly_direct` serve `ContractChecker`
+        self._may_buffer = not self.model.direct and not self.model.semantic
+        self._valid_facts = set()  # these three serve `ContractChecker`
         self.hooks = find_hooks(self.model)
         self.recovers = "recover" in self.hooks and bounds.crashes > 0 and bounds.restarts > 0
         self.detects_crashes = "peer_crashed" in self.hooks and bounds.crashes > 0
@@ -199,6 +201,40 @@ class ModelCalls(RepeatedCalls):
         if self.identity:
             packet = self.identity.copy_arrival(packet)
         return self._call("receive", self._validate_receive, state, packet)
+
+    @calls_model
+    def receive_plainly(
+        self, layouts: KeyLayouts, calls: list[tuple[bytes, Any]], interrupted: Callable[[], bool]
+    ) -> list[PlainReceipt | None]:
+        """Return the results for the first of these (key of a state, packet), up to one that needs `receive`.
+
+        That is so if a call is due for a full check, fails, or gives no `PlainReceipt`. Only if `takes_stored_states`.
+        """
+        receipts: list[PlainReceipt | None] = []
+        if self._single is None or self._tracer or self.bounds.restarts:
+            return receipts
+        with self.loaded.scope or user_code_lock:
+            calls = calls[: -(self._call_count + 1) % FULL_CHECK_INTERVAL]
+            marks, counts = self._marks, self._mark_counts
+            marks[:] = self._no_marks
+            try:
+                for (_, packet), receipt in zip(calls, self._single.receive_stored(layouts, calls), strict=False):
+                    if seen.bits and self._has_used_order():
+                        break
+                    if interrupted() or (receipt and not self._is_plain_delivery(receipt[1], packet)):
+                        break
+                    receipts.append(receipt)
+                    flags, marks[:] = bytes(marks), self._no_marks
+                    counts[flags] = counts.get(flags, 0) + 1
+            except BaseException as error:
+                raise_if_stop(error)  # Ctrl-C can also come after the last call
+                key, packet = calls[len(receipts)]
+                self._note_failure("receive", (StoredState(key, NOT_DECODED, layouts), packet), error)
+            finally:
+                if Jobs.has_ended:
+                    remove_patch()
+            self._call_count += len(receipts)
+        return receipts
 
     def signal(self, state: State, signal: Signal) -> tuple[Step, ...]:
         """Return the alternative steps that receive a signal (control message); none if it has to wait."""
@@ -361,11 +397,7 @@ class ModelCalls(RepeatedCalls):
                 elif (result := getattr(self.model, method)(*arguments)) is not None and type(result) is not Step:
                     result = _collect_steps(method, result)
             except BaseException as error:  # the full check explains it
-                raise_if_stop(error)
-                if isinstance(error, VariableChanged):  # the analysis that allowed single calls has assumed otherwise
-                    self._checked_until, self.repetition_reason = math.inf, CHANGES_VARIABLE
-                elif isinstance(error, CallStopped):
-                    self._record_stop(method, self._load(method, arguments), error)
+                self._note_failure(method, arguments, error)
                 return cast(Validated, self._check_in_full(method, validate, arguments))
             finally:
                 if Jobs.has_ended:  # this is work on a result, and no end of a job follows
@@ -374,12 +406,25 @@ class ModelCalls(RepeatedCalls):
             flags = bytes(marks)
             all_marks = flags + inherited
             counts[all_marks] = counts.get(all_marks, 0) + 1
-            # The probes note in `seen.bits` what the call has used. OTHER_ORDER, the order of anything but a set,
-            # matters only once the model is known to fill a dict from a set.
-            if single and seen.bits and (seen.bits != OTHER_ORDER or self._fills_dict_from_set):
+            if single and seen.bits and self._has_used_order():
                 validated = self._test_observed_orders(single, method, validate, arguments, validated)
                 marks[:] = flags  # the repetitions have overwritten them
             return validated
+
+    def _note_failure(self, method: str, arguments: tuple[Any, ...], error: BaseException) -> None:
+        """Prepare the repetition of a single call that has raised. Raises the error again if it stops the job."""
+        raise_if_stop(error)
+        if isinstance(error, VariableChanged):  # the analysis that allowed single calls has assumed otherwise
+            self._checked_until, self.repetition_reason = math.inf, CHANGES_VARIABLE
+        elif isinstance(error, CallStopped):
+            self._record_stop(method, self._load(method, arguments), error)
+
+    def _has_used_order(self) -> bool:
+        """Return whether the bits that the probes have set in a single call demand its repetition.
+
+        OTHER_ORDER, the order of anything but a set, matters only once the model is known to fill a dict from a set.
+        """
+        return seen.bits != OTHER_ORDER or bool(self._fills_dict_from_set)
 
     def _run(self, method: str, arguments: tuple[Any, ...]) -> Any:
         """Call a method once, and run it to its end if it is a generator. `_call` has this inline, for speed."""

@@ -34,6 +34,8 @@ class ContractChecker:
     """The name of the model's class, with which each error begins."""
     _is_plainly_direct: bool
     """Whether the model is direct and not semantic."""
+    _may_buffer: bool
+    """Whether it is neither direct nor semantic."""
     _valid_facts: set[Fact]
     """The facts that have passed `_validate_facts`, and need no second test."""
 
@@ -200,9 +202,9 @@ class ContractChecker:
         if result is None:
             return ()
         step = result[0] if type(result) is tuple and len(result) == 1 else result
-        if type(step) is Step and self._is_plainly_direct:  # a shortcut for the most frequent result
+        if type(step) is Step:  # a shortcut for the most frequent result
             _, packets, delivered, depends_on, _ = step
-            if packets == () and delivered == (packet.message,) and depends_on is None:
+            if packets == () and depends_on is None and self._is_plain_delivery(delivered, packet):
                 return (step,)
         steps = self._as_steps("receive", result)
         for step in steps:
@@ -220,6 +222,14 @@ class ContractChecker:
                     self._check_has_message("receive", transmitted)
                 raise self._error("receive transmits packets: a model with packets of its own must set direct = False")
         return self._deduplicate_steps(steps)
+
+    def _is_plain_delivery(self, delivered: Any, packet: Packet) -> bool:
+        """Return True if a receipt that only delivers these is certain to keep the contract."""
+        if self._is_plainly_direct:
+            return bool(delivered == (packet.message,))
+        if not self._may_buffer or type(delivered) is not tuple:
+            return False
+        return not delivered or all(type(message) is Message and packet.to in message.dests for message in delivered)
 
     def _validate_signal(self, result: Any, state: State, signal: Signal) -> tuple[Step, ...]:
         steps = self._as_steps("signal", result)

@@ -59,6 +59,10 @@ KernelRunner = Callable[[Callable[[], object]], object]
 
 CHUNK_SIZE = 100_000
 """The number of local steps for which capacity is reserved at a time."""
+MIN_PLAIN_CALLS, MAX_PLAIN_CALLS = 4, 256
+"""The plain calls of `receive` in a row that repay their preparation, and the most that are prepared."""
+PAUSE_CALLS = 64
+"""After fewer plain calls in a row, so many calls are made one by one."""
 
 
 class InternalAnswers(NamedTuple):
@@ -324,21 +328,13 @@ class StateSpace(Storage):
     def make_calls(self, kind: int, requests: Array, interrupted: Interrupted) -> list[int] | None:
         """Make calls in this process and store their steps. Return the index of each result; None if interrupted.
 
-        An internal call gives two indices in a row (see `InternalAnswers`), and a FACTS call its packed facts.
+        An internal call gives two indices in a row (see `InternalAnswers`), and a FACTS call its packed facts. An error
+        is stored in place of a result, and counts only if a search takes that step.
         """
+        if kind == RECEIVE:
+            return self._make_receives(requests, interrupted)
         model, store = self.model, self.model.store
         values: list[int] = []
-        # An error is stored in place of a result, and counts only if a search takes that step.
-        if kind == RECEIVE:
-            states, copies = requests.T.tolist()
-            for state, packet in zip(model.get_arguments(states), model.copies.values_of(copies), strict=True):
-                if interrupted():
-                    return None
-                try:
-                    values.append(store(steps) if (steps := self._receive(state, packet)) else NO_ANSWER)
-                except ModelError as error:
-                    values.append(model.store_failure(error))
-            return values
         for request in requests.tolist():
             if interrupted():
                 return None
@@ -349,6 +345,26 @@ class StateSpace(Storage):
             else:
                 try:
                     values.append(store(self.run_model_send(*request)))
+                except ModelError as error:
+                    values.append(model.store_failure(error))
+        return values
+
+    def _make_receives(self, requests: Array, interrupted: Interrupted) -> list[int] | None:
+        model, store = self.model, self.model.store
+        states, copies = requests.T.tolist()
+        packets = [*model.copies.values_of(copies)]
+        values: list[int] = []
+        while (begin := len(values)) < len(states):
+            end = len(states)
+            if model.passes_keys:
+                part = slice(begin, begin + MAX_PLAIN_CALLS)
+                values += (plain := model.receive_plainly(states[part], packets[part], interrupted))
+                begin, end = len(values), len(values) + (1 if len(plain) >= MIN_PLAIN_CALLS else PAUSE_CALLS)
+            for state, packet in zip(model.get_arguments(states[begin:end]), packets[begin:end], strict=True):
+                if interrupted():
+                    return None
+                try:
+                    values.append(store(steps) if (steps := self._receive(state, packet)) else NO_ANSWER)
                 except ModelError as error:
                     values.append(model.store_failure(error))
         return values

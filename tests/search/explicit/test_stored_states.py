@@ -1,5 +1,6 @@
 """Tests that a search stores a mutable state only as its key, and that this changes no answer and hides no breach."""
 
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -237,3 +238,46 @@ def test_random_models_have_the_counts_of_the_reference(built: list[bytes], tmp_
             compared += bool(built)
             built.clear()
     assert compared > 6 and log.merged
+
+
+LATE_RECEIPTS = {
+    "keeps the contract": ("pass", None),
+    "raises": ("raise KeyError(7)", "raised KeyError"),
+    "toggles a global": ("NOTHING[:] = [] if NOTHING else [1]; site.extra = len(NOTHING)", "two answers"),
+    "uses the order of a set": ("site.extra = next(iter(site.seen))", "order"),
+    "delivers a number": ("return Step(site, delivered=[1])", "not a message addressed to"),
+    "names a dependency": ("return Step(site, depends_on=0)", "semantic = True"),
+    "transmits for another": ("return Step(site, [packet])", "the sender is"),
+}
+LATE_MODEL = """
+class Late(Plain):
+    def start(self, me, processes):
+        site = super().start(me, processes)
+        site.seen = {seen}
+        return site
+
+    def receive(self, site, packet):
+        step = super().receive(site, packet)
+        if len(site.held) == 2:
+            {statement}
+        return step
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.every_change
+@pytest.mark.parametrize("name", LATE_RECEIPTS)
+def test_plain_receipts_in_a_row_hide_no_breach(name: str, built, tmp_path: Path, monkeypatch) -> None:
+    statement, error = LATE_RECEIPTS[name]
+    seen = {0, 8} if "site.seen" in statement else None
+    (file := tmp_path / "late.py").write_text(MODELS + LATE_MODEL.format(statement=statement, seen=seen))
+    receive_plainly, plain = ModelCalls.receive_plainly, []
+
+    def count_receipts(*arguments):
+        plain.extend(receipts := receive_plainly(*arguments))
+        return receipts
+
+    monkeypatch.setattr(ModelCalls, "receive_plainly", count_receipts)
+    with pytest.raises(ModelError, match=error) if error else nullcontext():
+        assert check(f"{file}:Late", sends=3, engine="states", workers=1).holds
+    assert len(plain) > 20

@@ -29,14 +29,18 @@ class KeyLayouts:
         self.recent: dict[int, tuple[bytes, Any]] = {}
         """(key, snapshot) for the latest results of `snapshot`, by the snapshot's address."""
 
+    def encode(self, value: Any) -> bytes | None:
+        """Return the key of a value; None if it is immutable or has no layout."""
+        match = self._layouts.match(value)
+        return None if match is None else marshal_tree([match[1]])
+
     def snapshot(self, value: Any, is_unreachable: bool) -> Any:
         """Return a snapshot of a value, and put its key into `recent`; None if it is immutable or has no layout.
 
         A value that no code can reach is its own snapshot.
         """
-        if (match := self._layouts.match(value)) is None:
+        if (key := self.encode(value)) is None:
             return None
-        key = marshal_tree([match[1]])
         snapshot = value if is_unreachable else self.build(key)
         if len(self.recent) >= MAX_RECENT_KEYS:
             self.recent.clear()

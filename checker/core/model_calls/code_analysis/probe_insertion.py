@@ -44,6 +44,7 @@ NESTED_CALLS = ("from_iterable", "starmap")
 ORDERED_RECEIVERS = ("elements", "most_common", "pop", "popitem")
 """The methods that may use the order of their object."""
 
+_SEQUENCES = frozenset({list, tuple})
 _CONSTANTS: dict[str, Any] = {}
 """The objects that replace the placeholder strings in compiled code."""
 
@@ -98,12 +99,12 @@ def _call(function: Any, *arguments: ast.expr) -> ast.expr:
 
 
 def _use_order(node: ast.expr) -> ast.expr:
-    """Return `node` inside the order probe `ordered`. A variable that holds a tuple skips the call."""
+    """Return `node` inside the order probe `ordered`. A variable that holds a list or tuple skips the call."""
     if isinstance(node, ast.Attribute) and node.attr == "dests":
         return _call(probes.ordered_dests, node.value)
     if isinstance(node, ast.Name):
-        is_tuple = ast.Compare(_call(type, node), [ast.Is()], [_constant(tuple)])
-        return ast.IfExp(is_tuple, node, _call(probes.ordered, node))
+        is_sequence = ast.Compare(_call(type, node), [ast.In()], [_constant(_SEQUENCES)])
+        return ast.IfExp(is_sequence, node, _call(probes.ordered, node))
     return _call(probes.ordered, node)
 
 

@@ -8,8 +8,10 @@ One call is enough if three facts hold:
    a call that `may_depend_on_sets`.
 """
 
+__lazy_modules__ = ["precede.checker.core.model_calls.code_analysis.probe_insertion"]
+
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from copy import copy
 from enum import Enum
 from itertools import islice
@@ -18,7 +20,7 @@ from typing import Any
 
 from precede.checker.imports.scope import user_code_lock
 from precede.checker.support.job_caches import around_each_job
-from precede.models import Message, Model, Step
+from precede.models import Message, Model, Packet, Step
 from precede.models.attribute_uses import nested_code
 from ...code.bytecode import original_code, restore_code
 from ...identity import clear_form_cache, count_changeable, freeze, remember_form, shape_of
@@ -40,6 +42,13 @@ MAX_WATCHED_ITEMS = 5000
 """Comparing larger variables after each call would cost more than repeating the call."""
 FEW_ITEMS = 100
 """Variables with fewer items are compared even if the code seems to change nothing: that costs next to nothing."""
+_SEQUENCES = frozenset({list, tuple})
+
+type PlainReceipt = tuple[bytes, tuple[Message, ...]]
+"""The result of a *plain* call of `receive`, one step that transmits nothing: the key of its state, and its deliveries.
+
+Most calls of most searches are plain. They are made in a loop of their own, which halves their time.
+"""
 
 
 class VariableChanged(Exception):
@@ -176,9 +185,44 @@ class SingleCaller:
         if self._prints:
             with hold_back_prints(method):
                 result = self._snapshot_result(method, getattr(self._model, method)(*arguments))
-        elif (result := getattr(self._model, method)(*arguments)) is not None:
+        elif type(result := getattr(self._model, method)(*arguments)) is Step and self._key_layouts:
+            result = self._snapshot_step(method, result, True)
+        elif result is not None:
             result = self._snapshot_result(method, result)
-        # Check fact 2 of the module's docstring: nothing that outlives the call has changed.
+        self._require_unchanged_variables()
+        return result
+
+    def receive_stored(self, layouts: KeyLayouts, calls: Iterable[tuple[bytes, Any]]) -> Iterator[PlainReceipt | None]:
+        """Call `receive` with each key of a state and each packet, until a call is not plain or a key is empty.
+
+        That call may have been made, and must be repeated with `evaluate`. None stands for a packet that waits. Raises
+        as `evaluate` does.
+        """
+        if self._prints:
+            return
+        if Patch.applied is not self._patch:
+            self._patch.apply()
+        receive, build, encode, copy = self._model.receive, layouts.build, layouts.encode, self._copy
+        for key, packet in calls:
+            if not key or type(packet) is not Packet:
+                return
+            seen.bits = seen.bits_if_left_early = 0
+            step = receive(build(key), copy(packet))
+            self._require_unchanged_variables()
+            if step is None:
+                yield None
+                continue
+            if type(step) is not Step:
+                return
+            state, packets, delivered, depends_on, _ = step
+            if type(packets) not in _SEQUENCES or packets or type(delivered) not in _SEQUENCES:
+                return
+            if depends_on is not None or (new_key := encode(state)) is None:
+                return
+            yield new_key, tuple(delivered)
+
+    def _require_unchanged_variables(self) -> None:
+        """Check fact 2 of the module's docstring: nothing that outlives the last call has changed."""
         if self._live != self._saved or (self._dicts and [*map(list, self._dicts)] != self._saved_keys):
             raise VariableChanged
         if self._caches and [*map(len, self._caches)] != self._cache_sizes:
@@ -189,7 +233,6 @@ class SingleCaller:
             if not self._replaced_code.isdisjoint(held_code):
                 raise VariableChanged
             self._held_code_count = len(held_code)
-        return result
 
     def _require_immutable_cached_results(self) -> None:
         """Raise VariableChanged if a cache has a new result that later calls could change."""
@@ -251,20 +294,17 @@ class SingleCaller:
         return self._pure.snapshot_result(method, result, self._snapshot_step)
 
     def _snapshot_step(self, method: str, step: Any, is_only: bool = False) -> Any:
-        """Return a snapshot of a step. The state of a call's only step is not copied: no code can reach it any more."""
+        """Return a snapshot of a step. The values of a call's only step are not copied: no code can reach them."""
         if type(step) is not Step:
             for part in step if isinstance(step, tuple) else ():
                 ordered(part)
             return self._pure.snapshot_step(method, step)
         state, packets, delivered, depends_on, name = step
-        has_tuples = type(packets) is tuple and type(delivered) is tuple
-        if not has_tuples:
+        if type(packets) not in _SEQUENCES or type(delivered) not in _SEQUENCES:
             # Any other iterable is about to be listed, which uses its order. A delivered set is atomic, and has none.
-            if type(packets) not in (list, tuple) or type(delivered) not in (list, tuple):
-                ordered(packets)
-                ordered(() if isinstance(delivered, set | frozenset) else delivered)
-                return self._pure.snapshot_step(method, step)
-            packets, delivered = tuple(packets), tuple(delivered)
+            ordered(packets)
+            ordered(() if isinstance(delivered, set | frozenset) else delivered)
+            return self._pure.snapshot_step(method, step)
         # So far all values were immutable. If these are too, the step is its own snapshot.
         if not self._pure.is_mutable:
             mutables: list[Any] = []
@@ -272,10 +312,13 @@ class SingleCaller:
             for packet in packets:
                 freeze(packet, mutables)
             if not mutables:
-                return step if has_tuples else _new_tuple(Step, (state, packets, delivered, depends_on, name))
+                return _new_tuple(Step, (state, tuple(packets), tuple(delivered), depends_on, name))
         if packets:
-            packets = tuple([self._snapshot(method, packet, "packet") for packet in packets])
-        return _new_tuple(Step, (self._snapshot(method, state, "state", is_only), packets, delivered, depends_on, name))
+            # They may share parts, which is harmless if only their keys are used, and no repetition is compared.
+            is_unreachable = is_only and self._key_layouts is not None and not seen.bits
+            packets = [self._snapshot(method, packet, "packet", is_unreachable) for packet in packets]
+        state = self._snapshot(method, state, "state", is_only)
+        return _new_tuple(Step, (state, tuple(packets), tuple(delivered), depends_on, name))
 
     def _snapshot(self, method: str, value: Any, name: str, is_unreachable: bool = False) -> Any:
         """Return a snapshot of a state or packet, and record its key or form. An unreachable value needs no copy."""

@@ -12,11 +12,11 @@ A result takes one of two ways:
 """
 
 from array import array
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from copy import copy as shallow_copy
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import chain
+from itertools import chain, count
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -35,7 +35,18 @@ from ..steps.protocol_tables import ATOMIC, OPTIONAL, RAISES
 from ..storage.allocation import append, new_table
 from ..storage.fact_masks import NO_COPY, FactStore
 from ..storage.step_tables import NO_ANSWER, Copies
-from ..storage.tables import FIRST_COPY, FIRST_DELIVERY, RESULT_COLUMNS, STATE, Array, CallResults, Messages, Pool
+from ..storage.tables import (
+    DELIVERY_COUNT,
+    DEPENDS,
+    FIRST_COPY,
+    FIRST_DELIVERY,
+    RESULT_COLUMNS,
+    STATE,
+    Array,
+    CallResults,
+    Messages,
+    Pool,
+)
 from ..storage.value_tables import CRASHED_KEY, ValueTable
 
 MAX_RECENT_MESSAGES = 1 << 12
@@ -143,16 +154,17 @@ class ResultStore:
         """The messages of `_number_at_address`. They are kept alive, so that Python does not reuse their addresses."""
 
     @property
-    def _passes_keys(self) -> bool:
+    def passes_keys(self) -> bool:
+        """Whether the calls get mutable states as keys."""
         return self.calls.takes_stored_states and not self.keeps_objects
 
     def get_argument(self, state: int) -> State:
         """Return a model state in the form in which a call takes it fastest. Only `ModelCalls` can use that."""
-        return self.states.get_stored(state) if self._passes_keys else self.states[state]
+        return self.states.get_stored(state) if self.passes_keys else self.states[state]
 
     def get_arguments(self, states: list[int]) -> Iterator[State]:
         """Like `get_argument`, for many states."""
-        return map(self.states.get_stored, states) if self._passes_keys else self.states.values_of(states)
+        return map(self.states.get_stored, states) if self.passes_keys else self.states.values_of(states)
 
     # Storing the result of one call
 
@@ -189,6 +201,24 @@ class ResultStore:
             for message in messages:
                 pending.delivered.append(self._intern_message(message))
         return first
+
+    def receive_plainly(self, states: list[int], packets: list[Any], interrupted: Callable[[], bool]) -> list[int]:
+        """Make and store the first of these calls of `receive`, as far as they are plain; return as `store` does."""
+        calls = [*zip(self.states.list_buildable_keys(states), packets, strict=True)]
+        receipts = self.calls.receive_plainly(self._layouts, calls, interrupted)
+        pending, first = self._pending, self._next_positions()
+        if taken := [*filter(None, receipts)]:
+            keys, deliveries = zip(*taken, strict=True)
+            counts = np.fromiter(map(len, deliveries), np.int32, len(taken))
+            rows = np.zeros((len(taken), RESULT_COLUMNS), np.int32)
+            rows[:, STATE] = self.states.intern_keys(keys)
+            rows[:, DEPENDS], rows[:, FIRST_COPY] = self.no_dependency, first.copied
+            rows[:, FIRST_DELIVERY], rows[:, DELIVERY_COUNT] = first.delivered + np.cumsum(counts) - counts, counts
+            pending.answers.frombytes(rows.tobytes())
+            pending.delivered.extend(map(self._intern_message, chain.from_iterable(deliveries)))
+            self.max_delivered = max(self.max_delivered, int(counts.max()))
+        indices = count(first.answers)
+        return [next(indices) if receipt else NO_ANSWER for receipt in receipts]
 
     def store_failure(self, error: ModelError) -> int:
         """Like `store`, for a call that has raised `error`; see `defer`."""
@@ -255,10 +285,10 @@ class ResultStore:
             flushed.delivered + len(pending.delivered),
         )
 
-    def _update_max_alternatives(self, count: int) -> None:
-        if count > MAX_ALTERNATIVES:
+    def _update_max_alternatives(self, number: int) -> None:
+        if number > MAX_ALTERNATIVES:
             raise ModelError(f"{self.calls.loaded.name}: more than {MAX_ALTERNATIVES} alternatives in one step")
-        self.max_alternatives = max(self.max_alternatives, count)
+        self.max_alternatives = max(self.max_alternatives, number)
 
     # Moving the pending results into the arrays
 

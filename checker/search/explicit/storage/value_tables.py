@@ -8,7 +8,7 @@ key, too: each call of the model needs a new one anyway.
 
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from enum import StrEnum
-from itertools import count, repeat
+from itertools import count, filterfalse
 from typing import Any, TypeVar, overload
 
 import numpy as np
@@ -64,6 +64,7 @@ class ValueTable(Sequence[Value]):
 
     def get_stored(self, number: int) -> StoredState:
         """Return a state as an argument for `ModelCalls`, which builds it from its key if it can."""
+        self._recent.clear()  # the next call then reuses the memory of these values, which is still in the cache
         key, value = self.keys[number], self._values[number]
         if not key.startswith(MUTABLE_MARK):
             value = self[number]
@@ -73,6 +74,11 @@ class ValueTable(Sequence[Value]):
             else:
                 value = self._values[number] = NOT_DECODED
         return StoredState(key, value, self._layouts)
+
+    def list_buildable_keys(self, numbers: list[int]) -> list[bytes]:
+        """Return the keys of the mutable values that are stored only as keys, and empty bytes for the others."""
+        keys, values = self.keys, self._values
+        return [key if values[n] is NOT_DECODED and (key := keys[n]).startswith(MUTABLE_MARK) else b"" for n in numbers]
 
     def key_of(self, value: Value) -> Hashable:
         """Return the key of a value."""
@@ -88,16 +94,13 @@ class ValueTable(Sequence[Value]):
             self._values.append(NOT_DECODED if recent else value)
         return number
 
-    def intern_keys(self, keys: list[Any]) -> Array:
-        """Like `intern`, for the distinct keys of several values."""
-        numbers = np.fromiter(map(self._numbers.get, keys, repeat(-1)), np.int32, len(keys))
-        new_places = np.flatnonzero(numbers < 0)
-        new_keys, first = [keys[place] for place in new_places.tolist()], len(self.keys)
-        numbers[new_places] = np.arange(first, first + len(new_keys))
-        self._numbers.update(zip(new_keys, count(first)))
+    def intern_keys(self, keys: Sequence[Any]) -> Array:
+        """Like `intern`, for the keys of several values."""
+        new_keys = [*filterfalse(self._numbers.__contains__, dict.fromkeys(keys))]
+        self._numbers.update(zip(new_keys, count(len(self.keys))))
         self.keys += new_keys
         self._values += [NOT_DECODED] * len(new_keys)
-        return numbers
+        return np.fromiter(map(self._numbers.__getitem__, keys), np.int32, len(keys))
 
     def values_of(self, numbers: list[int]) -> Iterator[Value]:
         """Return the values with these numbers. Most numbers repeat, so this is faster than reading them one by one."""
