@@ -1,4 +1,4 @@
-"""Gives a tenth of a long check to directed runs, which meet a deep bug early, and nine tenths of a hopeless one.
+"""Gives a twentieth of a long check to directed runs, which meet a deep bug early, and most of a hopeless one.
 
 Only `precede check` does this: the other jobs need shortest counterexamples, or a verdict on every property. A
 violation ends the check, whichever search has found it, unless a verdict that the user has asked for by name is lost.
@@ -8,6 +8,8 @@ All decisions go by work, in calls of a user's model. The seed is fixed, so the 
 whether the user has to wait, and so should see a violation before the result.
 If nothing is violated, the result is that of a check without directed runs.
 """
+
+__lazy_modules__ = ["precede.checker.core.semantics", "precede.checker.core.semantics.explanations"]
 
 from collections.abc import Callable, Collection
 from contextlib import suppress

@@ -39,7 +39,7 @@ LONG_WORK = 60_000
 LONG_CHOICES = 10**8
 """A check with this `count_choices` is taken to be long, even if no smaller search says so."""
 HOPELESS_SECONDS = 600
-SAMPLED_SHARE, HOPELESS_SHARE = 0.1, 9
+SAMPLED_SHARE, HOPELESS_SHARE = 0.05, 9
 """The work of the directed runs for each unit of the search's work: usually, and while that search is hopeless."""
 ADVANCE_WORK, MAX_ADVANCE_WORK = 16_000, 80_000
 """They get their share of the expected work in advance: at least about a second, and at most five."""

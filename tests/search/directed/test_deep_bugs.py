@@ -207,9 +207,9 @@ def small_model(tmp_path, monkeypatch, at_once):
     return f"{tmp_path}/small.py:RoomForFour"
 
 
-def test_the_runs_get_a_tenth_of_the_work_for_as_long_as_the_search_goes_on(at_once):
+def test_the_runs_get_a_twentieth_of_the_work_for_as_long_as_the_search_goes_on(at_once):
     search, steps = PausedSearch("rst", sends=2, properties=("CausalOrder",)), []
-    for work in (1, 4_000, 12_000):
+    for work in (1, 8_000, 24_000):
         search.run(work)
         stats = search.sampler._search.statistics
         steps.append((stats.steps + stats.runs) * early_sampling.QUICK_STEP_WORK)
