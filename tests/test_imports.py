@@ -53,7 +53,7 @@ def test_no_dynamic_import_goes_around_the_layers():
         "precede.models.catalog", "entrance",
         "programs.injected.precede_host", "programs.injected.sitecustomize", "replicas.wrappers.runner", "core.claims",
         "replicas.wrappers.report_recorder", "benchmarks.plain_checker", "spark.shipping", "spark.worker_setup",
-        "imports.files",
+        "imports.files", "cli",
     }  # fmt: skip
 
 
@@ -71,7 +71,8 @@ def test_the_checker_reaches_the_proofs_in_few_places():
 
 
 NOT_FOR_A_CHECK_THAT_HOLDS = (
-    "core.trace", "core.explanation", "search.directed.shrinking", "search.explicit.reduction.reduced_search",
+    "core.trace.file", "core.trace.recorder", "core.explanation",
+    "search.directed.shrinking", "search.explicit.reduction.reduced_search",
     "search.explicit.searches.hash_compaction", "search.explicit.symmetry.process_symmetry", "precede.models.wrapped",
     "analyses", "audit", "output", "papers", "programs", "prover", "replicas", "runtime", "simulation", "spark", "tlc",
 )  # fmt: skip

@@ -13,6 +13,7 @@ import warnings
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache
+from importlib import import_module
 from io import TextIOWrapper
 
 import click
@@ -38,7 +39,6 @@ from precede.checker.support.outputs import new_folders
 from precede.checker.support.progress import wrap_for_terminal
 from precede.checker.support.signals import raise_on_termination
 from precede.checker.support.version import VERSION
-from .commands.check import check
 from .common.install_offers import offer_java
 from .help.pages import GroupedCommands, improve_help
 from .supervisor import after_crash, fork_supervised, report_exit_code
@@ -73,41 +73,35 @@ Exit codes:
 """
 
 
-@cache
-def _load_commands() -> dict[str, click.Command]:
-    from .commands.analyses import ablate, assumptions, compare, minimal
-    from .commands.audit import audit
-    from .commands.bench import bench
-    from .commands.claims import claims
-    from .commands.explore import explore, query
-    from .commands.learning import demo, step, teach
-    from .commands.list_models import list_models
-    from .commands.live_run import live_run
-    from .commands.programs import node
-    from .commands.prove import prove
-    from .commands.schema import schema
-    from .commands.study import study
-    from .commands.tlc import tlc
-    from .commands.trace import trace
-    from .commands.warm_cache import warm_cache
+COMMANDS = {
+    "list": "list_models:list_models", "check": "check:check", "node": "programs:node", "tlc": "tlc:tlc",
+    "trace": "trace:trace", "step": "learning:step", "teach": "learning:teach", "demo": "learning:demo",
+    "bench": "bench:bench", "ablate": "analyses:ablate", "assumptions": "analyses:assumptions",
+    "compare": "analyses:compare", "prove": "prove:prove", "minimal": "analyses:minimal", "claims": "claims:claims",
+    "run": "live_run:live_run", "audit": "audit:audit", "study": "study:study", "explore": "explore:explore",
+    "query": "explore:query", "schema": "schema:schema", "warm-cache": "warm_cache:warm_cache",
+}  # fmt: skip
+"""The module in `commands` and the function of each command, in the order of the help."""
 
-    commands = (
-        list_models, check, node, tlc, trace, step, teach, demo, bench, ablate, assumptions, compare,
-        prove, minimal, claims, live_run, audit, study, explore, query, schema, warm_cache,
-    )  # fmt: skip
-    for command in commands:
-        improve_help(command, str(command.name))
-    return {str(command.name): command for command in commands}
+
+@cache
+def _load_command(name: str) -> click.Command:
+    module, _, function = COMMANDS[name].partition(":")
+    command: click.Command = getattr(import_module(f".commands.{module}", __name__), function)
+    improve_help(command, name)
+    return command
 
 
 class _LazyCommands(GroupedCommands):
-    """A group that imports its commands on first use, so that `precede check` does not wait for the others."""
+    """A group that imports each command on its first use, so that none waits for the others."""
 
     # Click assigns an empty dict to `commands` in `__init__`; the setter ignores it.
-    commands = property(lambda self: _load_commands(), lambda self, empty: None)  # type: ignore[assignment]
+    commands = property(  # type: ignore[assignment]
+        lambda self: {name: _load_command(name) for name in COMMANDS}, lambda self, empty: None
+    )
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        return check if cmd_name == "check" else super().get_command(ctx, cmd_name)
+        return _load_command(cmd_name) if cmd_name in COMMANDS else super().get_command(ctx, cmd_name)
 
 
 @click.group(
@@ -125,7 +119,6 @@ def cli() -> None:
 
 
 improve_help(cli, "")
-improve_help(check, "check")
 
 
 def run(arguments: Sequence[str] | None = None) -> int:

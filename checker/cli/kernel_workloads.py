@@ -24,6 +24,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.property_records import CAUSAL_ORDER
 from precede.checker.support.files import temporary_folder
+from precede.checker.support.native.kernels import avoid_compiling
 from .commands.audit import audit
 from .commands.check import check
 from .commands.study import study
@@ -97,7 +98,7 @@ def list_workloads() -> Iterator[Callable[[], None]]:
 
 def run_workloads(after: Callable[[], object]) -> None:
     """Run every workload in a temporary folder, and call `after` each time that one has finished."""
-    with temporary_folder() as folder, chdir(folder):
+    with temporary_folder() as folder, chdir(folder), avoid_compiling(is_small=False):
         write_sample_inputs(Path(folder))
         for workload in list_workloads():
             workload()

@@ -9,6 +9,8 @@ Histories may call the model in ways that no run does, so an error there counts 
 search is given up, `forget_marks` drops its counts of executed statements.
 """
 
+__lazy_modules__ = ["precede.checker.search.explicit.explore"]
+
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -32,12 +34,14 @@ from precede.checker.support.errors import (
     UsageError,
 )
 from precede.checker.support.hooks import program_checkers
+from precede.checker.support.native.kernels import avoid_compiling
 from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt
 from precede.checker.support.verdicts import Verdict
 from .explicit.explore import explore
 from .explicit.steps.abstraction_levels import FULL
 from .explicit.steps.step_errors import ForwardingNeeded, retry_with_forwarding
 from .histories.applicability import (
+    count_choices,
     explain_hand_over,
     explain_unsupported,
     is_faster_than_states,
@@ -68,6 +72,8 @@ CALLED_IN_NO_RUN = (
 NOT_SYMMETRIC = "symmetry could not be verified for every call, so all states were searched"
 NOT_ESTABLISHED = "process symmetry is not established from the source: {}"
 SYMMETRY_GIVEN_UP = "the search was repeated without symmetry reduction, whose conditions failed a test"
+SMALL_PROCESSES, SMALL_CHOICES = 4, 25_000
+"""A search with at most so many processes and this `count_choices` may end before its kernels would be compiled."""
 INITIAL_SEARCH_STATES = 200_000
 """For a scenario: the number of global states to search before choosing an engine."""
 SMALL_PROBLEM_STATES = 500_000
@@ -94,9 +100,11 @@ def model_check(problem: Problem, on_progress: OnProgress = None, series: Search
         # This layer may not import the check of programs, and so finds it in a list of hooks.
         result: Result = program_checkers[-1](problem, Engines(on_progress, series))
         return result
+    is_small = problem.bounds.processes <= SMALL_PROCESSES and count_choices(problem.bounds) <= SMALL_CHOICES
     try:
-        result = _choose_engine_and_search(problem, on_progress, series)
-        return downgrade_unfinished_scenario(problem, result, on_progress)
+        with avoid_compiling(is_small):
+            result = _choose_engine_and_search(problem, on_progress, series)
+            return downgrade_unfinished_scenario(problem, result, on_progress)
     except SymmetryRefused as error:
         if problem.search.assume_symmetry:  # name the option that the user gave
             error.option = "--assume-symmetry"

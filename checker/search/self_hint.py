@@ -5,6 +5,8 @@ message, or delivers a message that is not addressed to it. Either looks like a 
 again with self-addressed messages, and if need be with `direct = False`, so that the hint names all lines at once.
 """
 
+__lazy_modules__ = ["precede.checker.search.failures"]
+
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from copy import copy

@@ -6,6 +6,8 @@ A model that never lets anyone send twice keeps causal order, but for a poor rea
   a send that the bound allows, and may do so for ever (a violation of SendProgress).
 """
 
+__lazy_modules__ = ["precede.checker.search.explicit.explore", "precede.checker.search.explicit.searches.livelocks"]
+
 from collections.abc import Callable
 from contextlib import nullcontext
 from dataclasses import replace

@@ -269,7 +269,7 @@ def require_pure(loaded: LoadedModel, load: Workload) -> None:
         return
     from precede.checker.core.limits import Limits
     from precede.checker.core.model_calls import ModelCalls
-    from precede.checker.search.explicit import explore
+    from precede.checker.search.explicit.explore import explore
 
     bounds = Bounds(processes=min(load.processes, 3), sends=3, dests=load.load, channel=load.channel)
     try:

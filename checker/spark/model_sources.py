@@ -138,7 +138,7 @@ def _list_read_files(reference: str, readings: Sequence[str], settings: Sequence
     """Return the files that a model reads while it is loaded and called, by their paths in the archive."""
     from precede.checker.core.limits import Limits
     from precede.checker.core.model_calls import ModelCalls
-    from precede.checker.search.explicit import explore
+    from precede.checker.search.explicit.explore import explore
 
     with job_scope(), record_user_files([reference]) as record:
         loaded = load_model(reference, readings, settings)

@@ -6,7 +6,7 @@ from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.result import PropertyResult, Result
 from precede.checker.render.report import format_verdict
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, VIOLATED
 from tests.common.fixtures.schedules import calls_of
 

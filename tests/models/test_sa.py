@@ -17,7 +17,7 @@ from precede import check
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Signal, Step
 from precede.models.sa import SA, SAState

@@ -19,7 +19,7 @@ from precede.checker.core.properties import select_properties
 from precede.checker.core.scenario import load_scenario, scripted_bounds
 from precede.checker.core.semantics.local_steps import is_deliverable
 from precede.checker.papers.properties.sa import carried_column
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.models import Packet, Signal
 from precede.models.sa import SA
 from precede.models.sa_witness import SAWitness

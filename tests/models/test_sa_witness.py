@@ -15,7 +15,7 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import select_properties
 from precede.checker.core.scenario import parse_scenario, scripted_bounds
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.models import Packet, Signal
 from precede.models.sa import SA
 from precede.models.sa_matrix import Matrix, Vector

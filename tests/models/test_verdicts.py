@@ -14,7 +14,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import LabelCount
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from tests.common.oracles.reference_explorer import ReferenceExplorer
 from tests.common.support.slow_cases import sweep_except
 

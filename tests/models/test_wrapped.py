@@ -10,7 +10,7 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.support.errors import UsageError
 from precede.models.wrapped import WRAPPERS
 

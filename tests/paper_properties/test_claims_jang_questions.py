@@ -22,7 +22,7 @@ from precede.checker.core.scenario import parse_scenario, scripted_bounds
 from precede.checker.papers.properties import jang_proofs, jang_removals, jang_sizes
 from precede.checker.papers.properties.jang_removals import Removal, find_removals
 from precede.checker.papers.properties.jang_sizes import ByteSizes, DependentCounts, core_bytes, count_dependents
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.models import Message, Packet
 from precede.models.chains_two import ChainsTwo
 from precede.models.jang import Jang, JangControl, JangState

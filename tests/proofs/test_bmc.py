@@ -16,7 +16,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.prover.bmc import build_counterexample, execute_steps, load_encoding
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.proofs.bounded import ALGORITHMS, PROPERTIES, search
 from precede.proofs.bounded import Bounds as Runs
 from precede.proofs.bounded.history import History

@@ -49,7 +49,7 @@ def minimality_result(model="ks", *readings):
 @cache
 def distinct_pasts():
     """Return the causal pasts of all states and copies of KS with two sends, up to renaming of processes."""
-    from precede.checker.search.explicit import explore
+    from precede.checker.search.explicit.explore import explore
 
     recorder = Recorder(calls())
     explore(calls(), TWO_SENDS, recorder.properties)

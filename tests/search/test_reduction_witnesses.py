@@ -16,7 +16,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem, SearchOptions
 from precede.checker.core.problem_options import build_problem
 from precede.checker.search.dispatch import model_check
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.search.explicit.reduction.reduced_search import allows_reduction
 from precede.checker.search.explicit.steps.abstraction_levels import FULL
 from precede.checker.search.explicit.symmetry.process_symmetry import SymmetrySearch, require_symmetric_problem

@@ -11,7 +11,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.semantics import Run
 from precede.checker.core.trace import record_trace
 from precede.checker.core.trace.replay import replay
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from tests.common.fixtures import toy_models as toys
 from tests.common.fixtures.schedules import SCENARIO_FILES, calls_of, count_by_replay, start_scenario
 

@@ -23,7 +23,7 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.properties import UserProperty
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.spark.explore import exploration, level_tasks, shuffle
 from precede.checker.spark.explore.exploration import describe_problem, explore_on_spark
 from precede.checker.spark.explore.fingerprints import collision_probability

@@ -12,7 +12,7 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.spark.explore.exploration import explore_on_spark
 from tests.common.oracles.spark_comparison import comparable_fields
 

@@ -18,7 +18,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.spark.duckdb_sql.runner import query_with_duckdb
 from precede.checker.spark.explore import shuffle
 from precede.checker.spark.explore.exploration import explore_on_spark

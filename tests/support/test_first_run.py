@@ -133,7 +133,7 @@ def list_files(cache: Path) -> dict[str, int]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("line", ["ks --sends 3 --workers 4", "null --sends 3 --engine states --workers 1"])
+@pytest.mark.parametrize("line", ["ks --sends 4 --workers 4", "null --sends 4 --engine states --workers 1"])
 def test_two_first_runs_at_once_give_the_usual_result_and_a_third_compiles_nothing(line: str, tmp_path: Path) -> None:
     expected = finish(start(line, None))
     assert [finish(each) for each in [start(line, tmp_path), start(line, tmp_path)]] == [expected] * 2
@@ -143,6 +143,23 @@ def test_two_first_runs_at_once_give_the_usual_result_and_a_third_compiles_nothi
     # A thread calls `touch_pages` only while it would otherwise wait, so any run can be the first to do so.
     changed = list_files(tmp_path).items() ^ compiled.items()
     assert [name for name, _ in changed if ".touch_pages-" not in name] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("line", ["ks --sends 1", "null --sends 1 --engine states"])
+def test_a_small_first_check_compiles_nothing(line: str, tmp_path: Path) -> None:
+    assert finish(start(f"{line} --no-strict", tmp_path)) == finish(start(f"{line} --no-strict", None))
+    assert list_files(tmp_path) == {}
+
+
+def test_a_small_job_compiles_its_kernels_once_it_has_taken_too_long(use_folders, tmp_path, monkeypatch) -> None:
+    use_folders(tmp_path)
+    monkeypatch.setattr(kernels._Interpretation, "seconds_left", 100)
+    kernel = kernels.kernel(double)
+    with kernels.avoid_compiling(is_small=True):
+        assert (kernel(2), kernels.list_cached_kernels()) == (4, frozenset())
+        kernels._Interpretation.seconds_left = 0
+        assert (kernel(3), len(kernels.list_cached_kernels())) == (6, 1)
 
 
 @pytest.mark.slow

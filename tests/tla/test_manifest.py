@@ -18,8 +18,8 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import select_properties
 from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.papers.loader import load_registry
-from precede.checker.search.explicit import explore
 from precede.checker.search.explicit.enumeration import iter_full_states
+from precede.checker.search.explicit.explore import explore
 from precede.checker.support.errors import UsageError
 from precede.checker.tlc.cross_check.comparison import compare_states
 from precede.checker.tlc.cross_check.manifest import list_configurations, read_manifest

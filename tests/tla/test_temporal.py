@@ -12,8 +12,8 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.result import Counterexample
 from precede.checker.core.trace import record_trace
 from precede.checker.core.trace.replay import replay
-from precede.checker.search.explicit import explore
 from precede.checker.search.explicit.enumeration import iter_full_states
+from precede.checker.search.explicit.explore import explore
 from precede.checker.tlc.common.process import Simulation
 from precede.checker.tlc.cross_check import runner
 from precede.checker.tlc.cross_check.comparison import compare_orbits, compare_results

@@ -16,7 +16,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.tla_specs import SPEC_MODULES
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.tlc.cross_check.trace_validation import validate_trace
 from precede.models.ks import KS
 from tests.common.fixtures.schedules import random_schedule

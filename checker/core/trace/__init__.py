@@ -8,6 +8,8 @@
 The same run always gives the same bytes. The package `explanation` finds what the model's source did in that run.
 """
 
+__lazy_modules__ = ["precede.checker.core.trace.file", "precede.checker.core.trace.recorder"]
+
 from .data import MAX_STEPS, Trace, TracePacket, TraceStep, Violation
 from .file import read_trace, write_trace
 from .recorder import record_step, record_trace

@@ -26,7 +26,3 @@ Terms of this package, of `histories` and of `spark.explore`, beyond those of th
   and `watch` enforces the limits. A module that sets `NEGATIVE_INDICES = False` promises the compiler of kernels that
   none of its indices is negative, and gets faster code.
 """
-
-from .explore import explore
-
-__all__ = ["explore"]

@@ -11,6 +11,8 @@ labelled statement ran, changed a variable or waited; `calls.marks` counts the c
 confirm most marks. For each remaining one, a call that left it is picked, and its script explored.
 """
 
+__lazy_modules__ = ["precede.checker.search.explicit.explore", "precede.checker.core.semantics"]
+
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from dataclasses import replace

@@ -8,6 +8,8 @@ or else "incomplete"; it is never "violated". There are two arguments, of which 
 - If all runs end, it holds if no combination of process states is stuck with an undelivered message (`deadlocks`).
 """
 
+__lazy_modules__ = ["precede.checker.search.histories.deadlocks"]
+
 import numpy as np
 
 from precede.checker.core.limits import Aborted

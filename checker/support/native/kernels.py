@@ -2,12 +2,16 @@
 
 `compiler` compiles a kernel at its first call, once for each combination of argument types, and later runs load the
 code from `disk_cache`. With `PRECEDE_KERNELS=python`, and where LLVM does not work, kernels run as plain Python instead
-(`python_mode`).
+(`python_mode`). So do those of a small search, which would end before they are compiled (`avoid_compiling`).
 """
 
 import os
 import sys
-from collections.abc import Callable
+import time
+from array import array
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import partial
 from importlib.util import find_spec
 from typing import Any, cast
 
@@ -23,6 +27,7 @@ from .source_digest import build_symbol_name
 
 __all__ = [
     "KernelDispatch",
+    "avoid_compiling",
     "compilation_notes",
     "flat",
     "inlined",
@@ -55,6 +60,26 @@ _compiled_here: list[str] = []
 
 _llvm_failure: LLVMFailure | None = None
 """Set once LLVM has failed in this process. It is not tried again."""
+
+
+class _Interpretation:
+    """The use of plain Python for kernels that have yet to be compiled."""
+
+    is_wanted: bool | None = None
+    """None outside of `avoid_compiling`."""
+    seconds_left = 0.5
+    """For this whole process. Compiling the kernels of one search takes about five times as long."""
+
+
+@contextmanager
+def avoid_compiling(is_small: bool) -> Iterator[None]:
+    """If a job `is_small`, begin with plain Python for kernels that are not cached. The outermost block decides."""
+    before = _Interpretation.is_wanted
+    _Interpretation.is_wanted = is_small if before is None else before
+    try:
+        yield
+    finally:
+        _Interpretation.is_wanted = before
 
 
 def kernel(function: Callable[Parameters, Returned]) -> TypedKernel[Parameters, Returned]:
@@ -125,13 +150,34 @@ def _provide_entry(kernel: Kernel, arguments: tuple[Any, ...], types: ArgumentTy
             with pause_time_limit("the start of LLVM"):  # on a slow disk, it would outlast a short limit
                 start_llvm()
             name = build_symbol_name(kernel, types)
-            return LoadedKernel(CACHE.load(name) or _compile_and_cache(kernel, arguments, name))
+            compiled = CACHE.load(name)
+            if compiled is None and _may_interpret():
+                return partial(_interpret, kernel, types)
+            return LoadedKernel(compiled or _compile_and_cache(kernel, arguments, name))
         except LLVMFailure as failure:
             _llvm_failure = failure
             _warn(f"LLVM does not work ({failure}), so kernels run as plain Python: the same results, but slower")
     from .python_mode import make_python_entry
 
     return make_python_entry(kernel)
+
+
+def _may_interpret() -> bool:
+    return bool(_Interpretation.is_wanted) and _Interpretation.seconds_left > 0
+
+
+def _interpret(kernel: Kernel, types: ArgumentTypes, arguments: tuple[Any, ...], words: array[int]) -> Any:
+    """Run a kernel as plain Python, or replace this entry by native code if the time for that is over."""
+    from .python_mode import make_python_entry
+
+    if not _may_interpret():
+        kernel.entries.pop(types, None)
+        return kernel(*arguments)
+    started = time.thread_time()
+    try:
+        return make_python_entry(kernel)(arguments, words)
+    finally:
+        _Interpretation.seconds_left -= time.thread_time() - started
 
 
 def _compile_and_cache(kernel: Kernel, arguments: tuple[Any, ...], name: str) -> CompiledKernel:

@@ -9,7 +9,7 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
 from precede.checker.core.semantics import Run
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.spark.explore.exploration import explore_on_spark
 from precede.models import Model
 

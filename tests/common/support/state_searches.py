@@ -14,8 +14,8 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
 from precede.checker.core.semantics import Run
-from precede.checker.search.explicit import explore
 from precede.checker.search.explicit.enumeration import iter_full_states
+from precede.checker.search.explicit.explore import explore
 from precede.models import Packet, State
 
 ALL_PROPERTIES = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")

@@ -12,8 +12,8 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
-from precede.checker.search.explicit import explore
 from precede.checker.search.explicit.enumeration import iter_full_states
+from precede.checker.search.explicit.explore import explore
 from precede.checker.tlc.cross_check.comparison import StateSetComparison, compare_states
 from precede.checker.tlc.cross_check.result import TlcResult
 from precede.checker.tlc.cross_check.runner import run_tlc

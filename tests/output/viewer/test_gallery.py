@@ -21,7 +21,7 @@ from precede.checker.output.viewer.gallery import (
     find_registry_row,
     render_gallery,
 )
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from tests.common.fixtures.schedules import calls_of, hostile_trace, random_trace
 from tests.common.support.browser import click, console_messages, find, text
 

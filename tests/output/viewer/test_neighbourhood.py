@@ -23,7 +23,7 @@ from precede.checker.output.viewer.blockers import find_blockers
 from precede.checker.output.viewer.comparison import build_view
 from precede.checker.output.viewer.html_builder import embed_json
 from precede.checker.output.viewer.neighbourhood import LATER, NEVER, UNKNOWN
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from tests.common.fixtures.schedules import calls_of, random_trace
 
 HASH_DAG = Path(__file__).parents[2] / "cases" / "models" / "hash_dag_bug.py"

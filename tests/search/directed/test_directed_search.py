@@ -31,7 +31,7 @@ from precede.checker.search.directed.call_cache import CachedCalls
 from precede.checker.search.directed.driver import SeekResult, find_violations, format_report
 from precede.checker.search.directed.minimization import shrink_trace
 from precede.checker.search.directed.walks import Walk, draw_biases
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from tests.common.support.platforms import needs_posix
 
 COMMON = Path(__file__).parents[2] / "common" / "fixtures"

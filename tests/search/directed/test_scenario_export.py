@@ -21,7 +21,7 @@ from precede.checker.core.semantics import Run
 from precede.checker.core.trace import Trace, read_trace, write_trace
 from precede.checker.core.trace.replay import load_trace_model
 from precede.checker.search.directed.scenario_export import format_scenario
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.models.catalog import CATALOG
 from tests.common.fixtures import toy_models as toys
 from tests.common.fixtures.schedules import TRIANGLE, random_trace

@@ -10,7 +10,7 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
 from precede.checker.core.semantics import Run
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from tests.common.oracles.reference_explorer import ReferenceExplorer, StateGraph, to_direct_state
 from tests.common.support.state_searches import iter_states
 

@@ -10,7 +10,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 
 MODELS = ("rst", "ks", "jang")
 

@@ -17,8 +17,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import Limits
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.search.explicit import explore
-from precede.checker.search.explicit.explore import CYCLES_NOT_SEARCHED
+from precede.checker.search.explicit.explore import CYCLES_NOT_SEARCHED, explore
 from precede.checker.search.explicit.searches import hash_compaction
 from precede.checker.search.explicit.states.fingerprints import count_pairs, omission_probability
 from precede.checker.search.explicit.storage.row_files import RowFile

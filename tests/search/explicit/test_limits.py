@@ -23,7 +23,7 @@ from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.result import Result
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.support.clock import pause_time_limit
 from precede.checker.support.errors import ModelError
 from precede.checker.support.native.kernels import kernel
@@ -132,7 +132,7 @@ PROGRAM = """
 import json
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.support.errors import ModelError
 from precede.checker.core.loading import LoadedModel, load_model
 bounds = Bounds(processes=3, sends=3)

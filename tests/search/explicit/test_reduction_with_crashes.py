@@ -14,7 +14,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
 from precede.checker.core.trace import record_trace
 from precede.checker.core.trace.replay import replay
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.search.explicit.reduction import reduced_search
 from precede.models import Message, Model, Packet, Signal, Step
 from tests.common.oracles.reference_explorer import ReferenceExplorer, TooManyStates

@@ -15,7 +15,7 @@ from precede.checker.core.limits import Limits
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.tla_specs import require_expressible
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.support.errors import UsageError
 from precede.checker.tlc.cross_check.comparison import compare_results
 from precede.checker.tlc.cross_check.runner import run_tlc

@@ -23,7 +23,7 @@ from precede.checker.core.limits import Limits
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.search.explicit.symmetry import process_symmetry
 from precede.checker.support.errors import UsageError
 from precede.models import Message, Packet, Step

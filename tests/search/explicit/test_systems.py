@@ -12,9 +12,9 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.search.explicit import explore
 from precede.checker.search.explicit.decoding import FullState
 from precede.checker.search.explicit.enumeration import iter_full_states
+from precede.checker.search.explicit.explore import explore
 from precede.checker.search.histories import explore_histories
 from precede.checker.support.errors import ModelError
 from precede.models import Model

@@ -10,7 +10,7 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.result import PropertyResult
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.support.errors import UsageError
 from precede.models import Message
 from tests.common.support.state_searches import iter_states

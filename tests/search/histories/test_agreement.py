@@ -14,7 +14,7 @@ from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
 from precede.checker.core.semantics import Run
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.search.explicit.steps.abstraction_levels import FULL, LIGHT
 from precede.checker.search.histories import explore_histories
 from precede.models import Model

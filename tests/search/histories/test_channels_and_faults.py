@@ -12,7 +12,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem_options import build_problem
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.search.explicit.steps.abstraction_levels import FULL
 from precede.checker.search.histories import applicability, explore_histories
 from precede.checker.search.histories.closure import INEXACT_NOTE

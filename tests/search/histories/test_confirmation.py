@@ -22,7 +22,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem, SearchOptions
 from precede.checker.search import dispatch
 from precede.checker.search.dispatch import model_check
-from precede.checker.search.explicit import explore
+from precede.checker.search.explicit.explore import explore
 from precede.checker.search.explicit.steps.abstraction_levels import FULL, LIGHT
 from precede.checker.search.histories import confirmation, explore_histories
 from precede.checker.support.errors import ModelError, UsageError

@@ -19,9 +19,9 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.semantics import Run
 from precede.checker.search.dispatch import model_check
-from precede.checker.search.explicit import explore
 from precede.checker.search.explicit.checks.property_monitors import PropertyMonitor
 from precede.checker.search.explicit.decoding import Decoder
+from precede.checker.search.explicit.explore import explore
 from precede.checker.search.explicit.searches.breadth_first import BreadthFirstSearch
 from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.search.histories import explain_unsupported, explore_histories

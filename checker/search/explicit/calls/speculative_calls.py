@@ -9,6 +9,8 @@ Label counts and exceptions must come from real runs. But the search makes three
 Their labels are not counted. When a run turns out to make such a call, it is repeated here, and then counts.
 """
 
+__lazy_modules__ = ["precede.checker.core.semantics.system"]
+
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Protocol

@@ -7,6 +7,8 @@
   state: `refused_sends`, `progress_steps` and `held_by_scenario`.
 """
 
+__lazy_modules__ = ["precede.checker.search.failures"]
+
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import NamedTuple, Self
