@@ -231,7 +231,7 @@ def test_the_expression_in_the_first_line_of_a_log_is_used(capsys, tmp_path):
 def test_every_problem_that_can_be_reported_is_in_the_reference():
     from precede.checker.audit.problem_codes import PROBLEM_CODES
 
-    page = (Path(__file__).parents[2] / "docs" / "reference" / "audit.md").read_text()
+    page = (Path(__file__).parents[2] / "docs" / "guides" / "auditing.md").read_text()
     assert [code for code in PROBLEM_CODES if f"| `{code}` |" not in page] == []
 
 

@@ -83,7 +83,7 @@ def test_hundreds_of_keys_are_blamed_as_a_few_are(tmp_path, more, cause):
 
 def test_every_cause_is_tested_and_documented():
     assert CAUSES.keys() - LOGS_BY_CAUSE.keys() == {"clocked-exchange", "unrelated"}  # these hold, and are tested below
-    manual = (Path(__file__).parents[2] / "docs" / "reference" / "audit.md").read_text("utf-8")
+    manual = (Path(__file__).parents[2] / "docs" / "guides" / "auditing.md").read_text("utf-8")
     assert all(f"`{code}`" in manual and code in AUDIT.fields["executions[].why_no_pairs"] for code in CAUSES)
 
 

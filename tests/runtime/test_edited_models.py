@@ -44,6 +44,6 @@ def test_an_edit_is_refused_unless_it_is_harmless_or_documented(tmp_path, name):
 
 
 def test_the_reference_names_each_change_that_is_accepted():
-    text = (ROOT / "docs" / "reference" / "runtime.md").read_text("utf-8")
+    text = (ROOT / "docs" / "guides" / "running.md").read_text("utf-8")
     sentence = text.partition("It does not compare")[2].partition(". ")[0]
     assert [words for words in NOT_COMPARED.values() if words not in sentence] == []

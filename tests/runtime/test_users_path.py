@@ -8,6 +8,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+import textwrap
 import tomllib
 import venv
 from contextlib import ExitStack
@@ -23,18 +24,23 @@ from precede.checker.support import formats
 from precede.checker.support.dependencies import DISTRIBUTIONS
 from tests.common.fixtures import runnable_models
 from tests.common.support.json_validation import find_schema_errors
-from tests.common.support.manuals import extract_files
+from tests.common.support.manuals import BLOCK, read_files
 from tests.common.support.nodes import in_event_loop, read
 
 ROOT = Path(__file__).parents[2]
-GUIDE = (ROOT / "docs" / "guides" / "running.md").read_text("utf-8")
-FILES = extract_files(GUIDE)
+PAGE = ROOT / "docs" / "guides" / "running.md"
+GUIDE, FILES = PAGE.read_text("utf-8"), read_files(PAGE)
 LEAN_INSTALL = shlex.split(re.search(r"^pip (install .*)$", GUIDE, re.MULTILINE)[1])
 
 
 def test_the_examples_are_short():
     short = [name for name, text in FILES.items() if len(text.splitlines()) < 60]
-    assert short == ["chat.py", "bank.py", "store.py", "members.py", "shopping.py", "joining.py"]
+    assert short == ["chat.py", "store.py", "bank.py", "members.py", "shopping.py", "joining.py", "by_hand.py"]
+
+
+def test_the_loop_that_the_guide_quotes_is_that_of_the_bank():
+    [loop] = [content for _, content in BLOCK.findall(GUIDE) if content.startswith("async for")]
+    assert textwrap.indent(loop, "    ") in FILES["bank.py"]
 
 
 def test_a_late_member_of_the_chat_sees_the_question_first(tmp_path):

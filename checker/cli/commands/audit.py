@@ -22,7 +22,7 @@ Logs: NDJSON, JSON arrays, CSV and TSV, Parquet, key=value lines, sentences ("a 
 vector clocks (ShiViz, GoVector), spans (OpenTelemetry, Jaeger, Zipkin, ClickHouse), traces of precede; also gzip,
 and exports of Docker, kubectl, journalctl, CloudWatch and Loki.
 A LOG is a file, a folder, an hdfs: URI, or - for standard input.
-The manual: docs/guides/auditing.md. The codes of problems in a report: docs/reference/audit.md.
+The manual, with the codes of problems in a report: docs/guides/auditing.md.
 
 \b
 Exit codes:
