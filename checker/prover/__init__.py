@@ -1,7 +1,7 @@
 """Verification with the Z3 solver: proofs of models for any number of processes, and checks within a bound.
 
 `precede prove MODEL` translates the model's Python code into formulas, guesses an inductive invariant, and has Z3 check
-it. docs/internals/prover.md describes the stages.
+it. README.md in this folder describes the stages.
 
 - `trusted/`: everything in which a bug could give a false proof: the translation, the axioms, and the final check.
 - `invariants/`: the search for the invariant, which only guesses, and the driver `theorem.prove_model`.

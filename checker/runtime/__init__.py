@@ -1,6 +1,6 @@
 """Runs a model as the causal ordering layer of an application. `precede.runtime` offers it.
 
-It imports only the standard library, msgpack, `precede.models` and the package `imports`. docs/internals/runtime.md
+It imports only the standard library, msgpack, `precede.models` and the package `imports`. README.md in this folder
 describes its parts, which share these terms:
 
 - An *epoch* is the time between two changes of the members. A *member rank* is a member's process number in the model

@@ -86,7 +86,7 @@ FAILING_RUN_STATES = 2_000_000
 def model_check(problem: Problem, on_progress: OnProgress = None, series: SearchSeries | None = None) -> Result:
     """Check the properties of a problem with the requested engine, or with the most suitable one.
 
-    docs/internals/histories.md explains how `auto` chooses; it reads and extends the problem's `series`. Raises
+    histories/README.md explains how `auto` chooses; it reads and extends the problem's `series`. Raises
     UsageError if the requested engine does not apply, and ModelError if the model breaks its contract.
     """
     series = series or build_series(problem)

@@ -1,7 +1,7 @@
 """Proof that the histories engine misses no violation, for any number of processes and steps.
 
-The engine (docs/internals/histories.md) never builds global states. It collects a closure: single process states and
-copies (packets to one process), each with its causal past. A state may receive any copy that is compatible with it,
+The engine (checker/search/histories/README.md) never builds global states. It collects a closure: single process states
+and copies (packets to one process), each with its causal past. A state may receive any copy that is compatible with it,
 that is, whose past agrees with its own. For example, P1 before its first send is not compatible with a reply to that
 send. The proof is an induction over real runs: each state and copy that occurs is in the closure, and a copy in transit
 is compatible with its receiver's state, so the closure also has the result of the receipt.
@@ -399,7 +399,7 @@ def coverage(steps: Steps) -> Iterable[Condition]:
 
 
 THEOREMS = (
-    Theorem("H-COVER", "docs/internals/histories.md",
+    Theorem("H-COVER", "checker/search/histories/README.md",
             "every run is covered: what no local step of the closure violates is violated in no run",
             conditions=lambda steps: [*coverage_induction(steps).conditions(), *coverage(steps)],
             witness=lambda: coverage_induction(ALL_STEPS).witnesses(), steps=LABELS,

@@ -304,7 +304,7 @@ def exactness(steps: Steps) -> Iterable[Condition]:
 
 
 THEOREMS = (
-    Theorem("H-EXACT", "docs/internals/histories.md",
+    Theorem("H-EXACT", "checker/search/histories/README.md",
             "with full pasts nothing else is met: a state and a copy that are compatible are together in a run, which "
             "makes just the events that they know", conditions=exactness,
             witness=lambda: replay_induction(ALL_STEPS).witnesses(), steps=LABELS,

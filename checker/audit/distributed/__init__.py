@@ -1,6 +1,6 @@
 """Audit one long execution in partitions of bounded size, with the findings of one process.
 
-`audit` runs these steps, which docs/internals/distributed-audit.md explains:
+`audit` runs these steps, which README.md in this folder explains:
 
 - `ranges` sorts the events, `directory` lists their processes, and `positions` numbers the events of each;
 - `logged_clocks` checks the vector clocks of a log that has some;

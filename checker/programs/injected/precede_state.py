@@ -8,7 +8,7 @@ and from there every object, with its type, its order, and which objects are one
 digest answer all further inputs alike. Anything that is not known to be readable raises Opaque.
 
 The code of Python's own *library* is not read, if it is in one of the `PURE_MODULES`. The program may still store
-something in these, so each of their attributes that its code names is read. See docs/internals/reduction.md.
+something in these, so each of their attributes that its code names is read. See checker/programs/README.md.
 """
 
 from __future__ import annotations

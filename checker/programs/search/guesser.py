@@ -7,7 +7,7 @@
 3. "Holds" counts only if the program answers as guessed on every sequence of inputs that a process can get. If one is
    answered differently, its states are never merged again (`answers.exact`), and the next guess is tried.
 
-A program that reads the clock cannot be guessed. docs/internals/reduction.md has the argument.
+A program that reads the clock cannot be guessed. checker/programs/README.md has the argument.
 """
 
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""The explicit-state model checker: a compiled search of global states (docs/internals/explicit-engine.md).
+"""The explicit-state model checker: a compiled search of global states (see README.md).
 
 The Python model is slow, so it is called once for each distinct model state and event. Kernels, which cannot call it,
 combine the cached reactions into global states. They know everything by number: equal values are *interned*, that is,

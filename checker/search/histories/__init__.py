@@ -1,4 +1,4 @@
-"""The histories engine: thread-modular reachability analysis using causal pasts (docs/internals/histories.md).
+"""The histories engine: thread-modular reachability analysis using causal pasts (see README.md).
 
 It builds no global states. It computes a *closure*: all local states and packets that are reached when each local state
 receives every *compatible* packet, one whose past can occur in the same run as its own. The closure covers every run,

@@ -5,7 +5,7 @@ Causal pasts tell which packet can meet which state only in a direct model. Othe
 
 Three reductions make a closure smaller: symmetry among processes; light instead of full pasts; and merging. Merging is
 for semantic models: alternatives that differ only in the event that they depend on become one step
-(docs/internals/histories.md, "Semantic order").
+(README.md, "Semantic order").
 """
 
 from collections.abc import Sequence
@@ -70,7 +70,7 @@ def needs_transmissions(calls: ModelCalls, bounds: Bounds, scenario: Scenario | 
 def is_faster_than_states(calls: ModelCalls, bounds: Bounds, properties: Properties, scenario: Scenario | None) -> bool:
     """Return whether a large problem belongs to a family in which histories take at most half the time or memory.
 
-    The families are measured (docs/results/performance.md, "Histories"). With signals, relays, restarts or semantic
+    The families are measured (README.md, "When this engine is used"). With signals, relays, restarts or semantic
     order, a `TransmissionClosure` has so many histories for each local state that global states are as cheap.
     """
     if not calls.model.direct:

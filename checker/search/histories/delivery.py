@@ -1,4 +1,4 @@
-"""Decides the liveness property Delivery from a closure, by sufficient conditions (docs/internals/histories.md).
+"""Decides the liveness property Delivery from a closure, by sufficient conditions (see README.md).
 
 A closure has no global states, so it cannot show a run that is stuck. The verdict is therefore "holds" with its reason,
 or else "incomplete"; it is never "violated". There are two arguments, of which a `Closure` needs only the first:

@@ -1,4 +1,4 @@
-"""Computes the closure of models with buffers, protocol packets or faults (docs/internals/histories.md).
+"""Computes the closure of models with buffers, protocol packets or faults (see README.md).
 
 `Closure` tells from causal pasts whether a packet can meet a local state. That fails here: an acknowledgement is in no
 causal past, so a past does not show whether it was sent or received. This closure therefore tracks transmissions. A

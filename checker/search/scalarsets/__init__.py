@@ -1,4 +1,4 @@
-"""Establishes from a model's source that it treats all processes alike (docs/internals/histories.md).
+"""Establishes from a model's source that it treats all processes alike (../histories/README.md).
 
 As with Murphi's *scalarsets*, process numbers may only be compared for equality, used as keys or indices, and iterated
 over in ways whose order does not matter. A model declares no types, so an abstract interpreter infers them. It knows a

@@ -12,7 +12,7 @@ a table from each Python variable to the registers with its present value. A pat
 starts a block where they meet, in which `x` is a new float register. A *phi* instruction sets it according to the block
 from which control came.
 
-The subset of Python is frozen: it does not grow (docs/internals/explicit-engine.md says why).
+The subset of Python is frozen: it does not grow (README.md says why).
 """
 
 import ast

@@ -7,7 +7,7 @@ relation for its proof:
 
 A mistake here can give a false proof. So code is *refused*, by raising `Unsupported`, unless the formulas cover all
 that Python does. Where Python might raise an error, as for a missing key, `evaluator.require` records a *proof
-obligation*: a formula that the proof must establish too. docs/internals/prover.md explains the method.
+obligation*: a formula that the proof must establish too. checker/prover/README.md explains the method.
 
 The *evaluator* follows all paths through the code at once. The *path condition*, `evaluator.path`, is the formula under
 which the current code runs; `evaluator.assuming` adds to it. `evaluator.loop_depth` counts the enclosing loops of

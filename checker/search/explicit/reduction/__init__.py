@@ -1,4 +1,4 @@
-"""Partial-order reduction (docs/internals/reduction.md has the argument). Start at `reduced_search`.
+"""Partial-order reduction (README.md has the argument). Start at `reduced_search`.
 
 - A receipt is *idle* if it leaves its process unchanged, and transmits at most one packet, its *idle reply*.
 - It is a *stable receipt* if the packet has an idle receipt with the same reply in each later local state of that
