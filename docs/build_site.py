@@ -139,12 +139,12 @@ def write_playable_pages(folder: Path) -> None:
 
 
 def format_settings() -> str:
-    """Return Zensical's settings, with a navigation made of the sections and tables of index.md."""
+    """Return Zensical's settings, with a navigation made of the sections and lists of index.md."""
     # The playable pages have no sidebar in which the rest of a section would show, so each gets a tab of its own.
     tabs = {"Home": '"index.md"'} | {title: f'"{name}/index.html"' for name, title in PLAYABLE_TITLES.items()}
     for section in (ROOT / "docs/index.md").read_text("utf-8").split("\n## ")[1:]:
         entries = []
-        for title, link in re.findall(r"^\| \[(.*?)\]\((.*?)\)", section, re.MULTILINE):
+        for title, link in re.findall(r"^- \[(.*?)\]\((.*?)\)", section, re.MULTILINE):
             page = _to_site(_resolve("docs/index.md", link))
             entries.append(f'  {{ {json.dumps(title)} = "{page}" }},\n')
         tabs[section.partition("\n")[0]] = f"[\n{''.join(entries)}]"

@@ -111,7 +111,7 @@ SPECIAL_EXAMPLES = {
 
 
 def read_cells() -> dict[tuple[str, str], str]:
-    """The cells of the page's first table by row and column, without links and code marks."""
+    """The cells of the page's table by row and column, without links and code marks."""
     table = next(block for block in PAGE.split("\n\n") if block.startswith("|"))
     plain = re.sub(r"\[(.*?)\]\(.*?\)", r"\1", table).replace("`", "")
     (_, *columns), _, *rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in plain.splitlines())
@@ -175,7 +175,7 @@ REFUSED_BY_MODE = {
     "--search random --walks 3": (),
     "--search directed --runs 3": ("--scenario",),
 }  # fmt: skip
-"""The page's second table: for each mode of `check`, the words that mark the examples which it refuses."""
+"""The engines of docs/guides/checking.md: for each, the words that mark the examples which it refuses."""
 
 
 @pytest.mark.parametrize("mode", REFUSED_BY_MODE)

@@ -30,7 +30,7 @@ from precede.checker.support.progress import ProgressLine
 from tests.common.fixtures.schedules import calls_of
 from tests.common.support.accessibility import find_barriers
 from tests.common.support.browser import click, click_button, console_messages, find, overflows, phone_screen, text
-from tests.common.support.manuals import extract_files
+from tests.common.support.manuals import read_files
 from tests.common.support.playground import buttons, terminal
 from tests.common.support.playground import press_button as press_in_python
 
@@ -110,7 +110,7 @@ def without_times(result):
 @pytest.mark.external
 @pytest.mark.samples
 def test_under_node_the_manuals_small_checks_print_what_the_installed_command_prints(built, run_installed):
-    files = {"circle.py": CIRCLE} | extract_files((ROOT / "docs/guides/checking.md").read_text("utf-8")) | THRIFTY
+    files = {"circle.py": CIRCLE} | read_files(ROOT / "docs/guides/checking.md") | THRIFTY
     lines = SMALL_CHECKS.strip().splitlines()
     results = run_under_node(built, *((files, line) for line in lines))
     expected = {line: without_times(run_installed(files, line)) for line in lines}

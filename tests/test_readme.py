@@ -20,8 +20,8 @@ from tests.common.support.manuals import (
     FILE_HEADER,
     Command,
     create_inputs,
-    extract_files,
     find_sessions,
+    read_files,
     run_and_compare,
 )
 
@@ -59,11 +59,11 @@ LONG = [
 
 @pytest.fixture(scope="module")
 def folders(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
-    """A working folder for each page, with the files that the page shows."""
+    """A working folder for each page, with the files that the page shows or links to."""
     found = {}
-    for page, text in EXAMPLE_PAGES.items():
+    for page in EXAMPLE_PAGES:
         found[page] = tmp_path_factory.mktemp("reader")
-        for name, content in extract_files(text).items():
+        for name, content in read_files(ROOT / page).items():
             (found[page] / name).write_text(content, encoding="utf-8")
     return found
 
@@ -96,13 +96,18 @@ def test_every_code_block_is_run_or_is_plain_text() -> None:
             for command in block
             for word in " ".join(command.words).split()
         }
-        assert set(extract_files(text)) <= used, page
+        assert set(read_files(ROOT / page)) <= used, page
         for kind, content in BLOCK.findall(text):
             assert kind in ("console", "text") or FILE_HEADER.match(content) or page == "README.md", page
         outside = INCLUDED_FILE.sub("", BLOCK.sub("", text))
         assert "```" not in outside and not re.search(
             r"^(    |\t)\s*(precede|java|python|\$)", outside, re.MULTILINE
         ), page
+
+
+def test_a_guide_links_to_each_example_file() -> None:
+    linked = {name for page in (ROOT / "docs/guides").glob("*.md") for name in read_files(page)}
+    assert [file.name for file in (ROOT / "docs/guides/examples").glob("*.*") if file.name not in linked] == []
 
 
 def test_no_mark_of_these_tests_is_shown_to_the_reader() -> None:
@@ -149,6 +154,14 @@ def test_files_and_links_lead_somewhere(page: str) -> None:
         assert not place or place in anchors, target
 
 
+def test_each_page_that_a_source_names_exists() -> None:
+    """Messages and docstrings name pages by their paths from the top of the repository."""
+    sources = [path for folder in (*TOP_FOLDERS, ".ci") for path in (ROOT / folder).rglob("*.py")]
+    page = re.compile(r"\b(?:docs|checker|models|proofs|tla)/[\w/-]+\.md\b")
+    named = {name for path in sources for name in page.findall(path.read_text("utf-8"))}
+    assert "docs/guides/tlc.md" in named and [name for name in sorted(named) if not (ROOT / name).is_file()] == []
+
+
 def test_the_generated_references_have_every_command_and_function() -> None:
     pages = runpy.run_path(str(ROOT / "docs/reference_pages.py"))["build_pages"]()
     assert {f"docs/{path}" for path in pages} <= PAGES.keys()
@@ -158,7 +171,7 @@ def test_the_generated_references_have_every_command_and_function() -> None:
 
 
 def test_the_contents_list_every_page() -> None:
-    listed = set(re.findall(r"^\| \[.*?\]\((.*?)\)", PAGES["docs/index.md"], re.MULTILINE))
+    listed = set(re.findall(r"^- \[.*?\]\((.*?)\)", PAGES["docs/index.md"], re.MULTILINE))
     assert {path.relative_to(ROOT / "docs").as_posix() for path in (ROOT / "docs").rglob("*.md")} - listed == {
         "index.md"
     }

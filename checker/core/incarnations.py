@@ -1,4 +1,4 @@
-"""Tells apart messages that have equal fields because their sender restarted (docs/reference/algorithms.md).
+"""Tells apart messages that have equal fields because their sender restarted (docs/reference/model-interface.md).
 
 A process that restarts without stable storage numbers its messages from 1 again. So two different sends can both be
 `Message(sender=1, number=1, dests={2})`. The model must not see a difference, but when it delivers one of them, the

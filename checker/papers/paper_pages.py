@@ -100,7 +100,8 @@ def render_pages(rows: Sequence[RegistryRow], parse_task: TaskParser, top: str =
     found = {OVERVIEW_FILE: _overview_page(overview, rows)}
     for paper in overview.papers:
         found[paper.file] = _paper_page(paper, list(filter(paper.includes, rows)), parse_task)
-    found[OTHERS_FILE] = _others_page([row for row in rows if file_of[row.id] == OTHERS_FILE], parse_task)
+    other_rows = [row for row in rows if file_of[row.id] == OTHERS_FILE]
+    found[OTHERS_FILE] = _others_page(overview, other_rows, parse_task)
     return {file: finish_page(lines) for file, lines in found.items()}
 
 
@@ -197,7 +198,7 @@ def _paper_page(paper: PaperText, rows: Sequence[RegistryRow], parse_task: TaskP
     examples = [one for one in load_examples() if one.name.startswith(f"{paper.model}-")]
     if examples:
         yield "## Example runs\n"
-        yield "`precede trace examples --open` plays [these runs](TOP/docs/results/examples.md) of the paper:\n"
+        yield "`precede trace examples --open` plays [these runs](TOP/docs/results/papers.md) of the paper:\n"
         yield _bullet_list(f"{one.title.partition(', ')[2]}. {one.intro}" for one in examples)
     yield "## What holds\n"
     yield paper.results
@@ -219,7 +220,7 @@ def _paper_page(paper: PaperText, rows: Sequence[RegistryRow], parse_task: TaskP
     yield from _claim_and_reading_tables(rows, parse_task)
 
 
-def _others_page(rows: Sequence[RegistryRow], parse_task: TaskParser) -> Iterator[str]:
+def _others_page(overview: Overview, rows: Sequence[RegistryRow], parse_task: TaskParser) -> Iterator[str]:
     yield "# Other algorithms\n"
     yield (
         "We know these algorithms only from abstracts, summaries and public code. So each verdict is about "
@@ -227,6 +228,7 @@ def _others_page(rows: Sequence[RegistryRow], parse_task: TaskParser) -> Iterato
         "The questions from [X-1] on concern several algorithms, including those of [the papers that we read]"
         f"({OVERVIEW_FILE}). [The manual](TOP/docs/reference/algorithms.md#readings) explains other abbreviations.\n"
     )
+    yield overview.others
     yield from _claim_and_reading_tables(rows, parse_task)
 
 

@@ -82,12 +82,13 @@ class PaperText:
 
 @dataclass(frozen=True)
 class Overview:
-    """The prose of the first page, in Markdown, and the papers in their order."""
+    """The prose that is not about one paper, in Markdown, and the papers in their order."""
 
     papers: Sequence[PaperText]
     introduction: str
     method: str  # what we read, and how we checked it
     doubts: str  # what to do if one doubts a verdict
+    others: str  # the sections that open the page on other algorithms
 
 
 def load_texts(rows: Sequence[RegistryRow]) -> Overview:

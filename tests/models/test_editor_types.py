@@ -14,7 +14,7 @@ from precede.checker.api.proof import Theorem
 from precede.checker.support import formats
 from precede.models import Joint, Message, Model, Packet, Signal, Step
 from precede.models.introspection import read_annotations
-from tests.common.support.manuals import extract_files
+from tests.common.support.manuals import read_files
 from tests.common.support.one_page import CLASS_NAMES, ROOT
 from tests.test_tutorial import BLOCKS, files_before
 
@@ -54,7 +54,7 @@ def model_files():
     each of its versions.
     """
     pages = {
-        re.sub(r"\W", "_", str(page.relative_to(ROOT))): extract_files(page.read_text("utf-8"))
+        re.sub(r"\W", "_", str(page.relative_to(ROOT))): read_files(page)
         for page in (ROOT / "README.md", *(ROOT / "docs").rglob("*.md"))
         if page.name != "tutorial.md"
     }

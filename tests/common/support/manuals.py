@@ -18,6 +18,8 @@ SESSION = re.compile(r"^((?:<!-- command [^\n]*\n)*)```console\n(.*?)^```$", re.
 """A console block, after its marks: comments such as `<!-- command 2: long, exit code 12 -->`, which are not shown."""
 FILE_HEADER = re.compile(r"(?:#|//|\\\*) ([\w.-]+\.[a-z]\w*)\n")
 r"""The first line of a block that is a file: `# a.py`, `// a.js` or `\* A.tla`. Readers copy it with the rest."""
+EXAMPLE_LINK = re.compile(r"\]\((examples/[\w.-]+)\)")
+"""A link from a guide to a file that is too long to show."""
 VOLATILE = re.compile(r"(?:\d[\d,]*(\.\d+)?|\.\.\.) (?:s|x|MiB|GiB)\b| +")
 OUTPUT_OPTIONS = ("--write-spec", "--trace", "--out", "-o")
 """Options whose value is a file or folder that a command writes."""
@@ -65,9 +67,19 @@ def extract_files(text: str) -> dict[str, str]:
     return {named[1]: content for content in blocks if (named := FILE_HEADER.match(content))}
 
 
+def read_files(page: Path) -> dict[str, str]:
+    """The files that a reader of a page has: those that it shows, and the examples to which it links."""
+    text = page.read_text("utf-8")
+    linked = (page.parent / link for link in EXAMPLE_LINK.findall(text))
+    return extract_files(text) | {file.name: file.read_text("utf-8") for file in linked}
+
+
 def output_matches(printed: str, expected: tuple[str, ...] | list[str]) -> bool:
-    """Whether the printed lines are the expected ones: `...` is any lines; times, memory and columns vary."""
-    parts = [re.escape(VOLATILE.sub("#", line)) + "\n" for line in expected]
+    """Whether the printed lines are the expected ones. Times, memory and columns vary.
+
+    A line `...` stands for any lines, and `...` within a line for itself or a count.
+    """
+    parts = [re.escape(VOLATILE.sub("#", line)).replace(r"\.\.\.", r"(?:\.\.\.|[\d,]+)") + "\n" for line in expected]
     pattern = "".join("(?:.*\n)*" if line == "..." else part for line, part in zip(expected, parts, strict=True))
     return re.fullmatch(pattern, VOLATILE.sub("#", printed)) is not None
 
