@@ -1,6 +1,7 @@
 """Tests of the text output: verdicts with their bounds, the progress line, TLC tables, and atomic file writes."""
 
 import io
+import json
 from types import SimpleNamespace
 
 import pytest
@@ -156,6 +157,15 @@ def test_a_long_command_is_not_silent_in_a_pipe(words, monkeypatch, capsys):
     monkeypatch.setattr("precede.checker.support.progress.QUIET_SECONDS", 0)
     run(words.split())
     assert capsys.readouterr().err.strip()
+
+
+@pytest.mark.parametrize("options", [[], ["--sequence", "id"]], ids=["causal", "sequence"])
+def test_a_long_audit_tells_a_pipe_what_it_reads_and_keeps_its_json_clean(options, monkeypatch, tmp_path, capsys):
+    monkeypatch.setattr("precede.checker.support.progress.QUIET_SECONDS", 0)
+    (tmp_path / "app.log").write_text("node=a event=send id=1\nnode=b event=deliver id=1\n")
+    run(["audit", str(tmp_path / "app.log"), "--json", "-", *options])
+    printed = capsys.readouterr()
+    assert printed.err.startswith("reading app.log") and "outcome" in json.loads(printed.out)
 
 
 def render_comparison(ours, verdict="holds", **others):

@@ -12,7 +12,7 @@ import click
 from precede.checker.api.log_audit import LOG_FORMATS, AuditOptions, run_audit
 from precede.checker.support.outputs import STDOUT
 from precede.checker.support.portable import reuse_freed_memory
-from precede.checker.support.progress import ProgressLine
+from precede.checker.support.progress import LoggedProgress
 from ..common.declared_options import declared_option, declared_options
 from ..common.options import ascii_option, console_for, json_option, require_command_outputs, write_json
 from ..common.result_output import report
@@ -64,7 +64,7 @@ def audit(json_target: str | None, **values: Any) -> int:
         write_json(json_target, result.as_json())
         return result.exit_code
     reuse_freed_memory()
-    with ProgressLine() as progress:
+    with LoggedProgress() as progress:
         result = run_audit(options, progress, needs_json=bool(json_target))
     report(result, json_target=json_target)
     for written, message in ((options.out, "kept in"), (options.html, "page written to")):
