@@ -1,6 +1,6 @@
 """A pool of threads for tasks that release the interpreter lock, such as the compiled loops (kernels) of a search.
 
-The work comes as a list of *phases*: the tasks of one phase run at the same time, and a phase begins only when the one
+The work comes as a list of phases: the tasks of one phase run at the same time, and a phase begins only when the one
 before has ended. Unlike with a plain executor, the calling thread takes tasks too, and the threads go from phase to
 phase without returning to the caller.
 """

@@ -7,7 +7,7 @@
   and `sample_report` lists them.
 - For both, `confirmation` repeats each violation in a new process, and `outcome` builds the result.
 
-A *stage* is an exhaustive search with a fixed number of replicas (`processes`) and of operations (`sends`). A *plan*
+A *stage* is an exhaustive search with a fixed number of replicas (`processes`) and of operations (`sends`). A plan
 lists the steps of a random run. Its *features* are the operations and kinds of fault that it uses. An *operation group*
 is a set of operations on one kind of data, such as text; features that belong to no group are *general*.
 `problem.grouped` has the operations in groups, and so is empty (false) for a class that declares none. A failure's

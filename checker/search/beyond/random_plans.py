@@ -1,6 +1,6 @@
 """Draws the phases of sampled runs. They are guesses at where a model breaks, and decide nothing.
 
-A *trial* plays one opening, and then several endings on forks of that run. For a size with a mark, the opening is a
+A trial plays one opening, and then several endings on forks of that run. For a size with a mark, the opening is a
 *pump*: a long phase that stops just below the mark, so that the endings cross it in different ways.
 """
 
