@@ -24,8 +24,8 @@ from precede.models.wrapped import WRAPPERS, wrapped
 from .code_walk import describe_plain_value
 from .errors import SetupError
 from .model_code import ModelCode
-from .roster import MAX_PROCESSES, Roster
-from .value_text import Arrange, are_equal, normalise_repr
+from .roster import Roster
+from .value_text import normalise_repr
 
 AnyModel = str | type[Model] | Model
 """A built-in name such as "ks", "path/to/file.py:Class", a subclass of Model, or an instance of one."""
@@ -154,18 +154,18 @@ def explain_missing_source(model: Model) -> str | None:
     return "the model has no source file, so its code is not compared with that of its peers or its stored state"
 
 
-def _describe_value(value: Any, arrange: Arrange = sorted) -> str:
-    """Like `repr`, but without fields that have their default. `arrange` orders the entries of dicts."""
+def _describe_value(value: Any) -> str:
+    """Like `repr`, but without fields that have their default."""
     if isinstance(value, Model):
         changed = [field.name for field in fields(value) if getattr(value, field.name) != field.default]
         names = changed + _list_other_settings(value)
-        settings = ", ".join(f"{name}={_describe_value(getattr(value, name), arrange)}" for name in names)
+        settings = ", ".join(f"{name}={_describe_value(getattr(value, name))}" for name in names)
         return f"{type(value).__name__}({settings})"
     if isinstance(value, frozenset):
-        return "{" + ", ".join(sorted(_describe_value(item, arrange) for item in value)) + "}"
+        return "{" + ", ".join(sorted(map(_describe_value, value))) + "}"
     if isinstance(value, tuple):
-        return "(" + ", ".join(_describe_value(item, arrange) for item in value) + ")"
-    return type(value).__qualname__ if " at 0x" in repr(value) else normalise_repr(repr(value), arrange)
+        return "(" + ", ".join(map(_describe_value, value)) + ")"
+    return type(value).__qualname__ if " at 0x" in repr(value) else normalise_repr(repr(value))
 
 
 def _list_other_settings(model: Model) -> list[str]:
@@ -182,11 +182,7 @@ def _list_other_settings(model: Model) -> list[str]:
 
 
 class Identity:
-    """The identity of a group that runs `model`. `name` is None for a group without one. Raises SetupError.
-
-    A node writes only one name of its algorithm. A peer of release 0.15 accepts that, but may itself write an alias:
-    it leaves dicts unsorted, and keeps the name with which its group has begun under a still earlier release.
-    """
+    """The identity of a group that runs `model`. `name` is None for a group without one. Raises SetupError."""
 
     def __init__(self, model: Model, code: ModelCode, self_addressed: bool, name: str | None) -> None:
         if name is not None and not (isinstance(name, str) and name.isprintable() and 0 < len(name) <= MAX_NAME_LENGTH):
@@ -195,12 +191,8 @@ class Identity:
         self._settings = ", with self-addressed messages" if self_addressed else ""
         if name is not None:
             self._settings += f', in the group "{name}"'
-        self.checksum = self._hash(self.algorithm)
+        self.checksum = crc32((self.algorithm + self._settings).encode())
         """The number by which envelopes name the group."""
-        self.stored_aliases: list[str] = []
-        """The aliases that the node's store had when it was migrated."""
-        unsorted = _describe_value(model, arrange=list) + self.algorithm.removeprefix(_describe_value(model))
-        self._aliases = {unsorted}
 
     def describe(self, roster: Roster) -> str:
         """Return the text that the nodes of an epoch compare, such as "KS() for 3 processes"."""
@@ -211,24 +203,3 @@ class Identity:
         if roster.epoch > 1:
             return f" for the processes {roster} of epoch {roster.epoch}{self._settings}"
         return f" for {len(roster.members)} processes{self._settings}"
-
-    def learn_alias(self, description: str) -> None:
-        """Note the name in a peer's description, if it means the same. Frames have only a checksum of it."""
-        name = read_algorithm(description)
-        is_same = any(are_equal(name, own) for own in (self.algorithm, *self.stored_aliases))
-        if is_same and len(self._aliases) < MAX_PROCESSES:
-            self._aliases.add(name)
-
-    def list_descriptions(self, roster: Roster) -> list[str]:
-        """Return the descriptions that peers may have."""
-        return [name + self.describe_group(roster) for name in self._list_names()]
-
-    def accepts_checksum(self, checksum: int) -> bool:
-        """Return whether an envelope is of the same group."""
-        return checksum == self.checksum or checksum in map(self._hash, self._list_names())
-
-    def _list_names(self) -> list[str]:
-        return [self.algorithm, *self.stored_aliases, *self._aliases]
-
-    def _hash(self, algorithm: str) -> int:
-        return crc32((algorithm + self._settings).encode())

@@ -215,10 +215,7 @@ def _explain_secret_kinds(own: int, other: int) -> str:
         return f"only {holder} was given a secret: {_SAME_SECRET_REMEDY}"
     if own == SecretKind.NONE:
         return f"it demands the secret of its account, which this node does not have: {_SAME_SECRET_REMEDY}"
-    return (
-        "it has no secret. If it runs precede 0.15, give this node insecure=True until all members are upgraded; if it "
-        f"runs an earlier release, {OLD_RELEASE_REMEDY}"
-    )
+    return f"it has no secret. If it runs a release before precede 0.16, {OLD_RELEASE_REMEDY}"
 
 
 def _sign(key: bytes, number: int, data: bytes) -> bytes:

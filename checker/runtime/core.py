@@ -211,11 +211,6 @@ class Core:
         """The algorithm, the members and the group's name, which must be the same at all nodes."""
         return self._epoch.membership.description
 
-    def accepts(self, description: str) -> bool:
-        """Return whether the `description` of a peer means the same. If so, `receive` takes that peer's frames."""
-        self._identity.learn_alias(description)
-        return description in self._identity.list_descriptions(self._epoch.roster)
-
     # Inputs
 
     def send(

@@ -25,7 +25,7 @@ class Membership:
     """
 
     def __init__(self, identity: Identity, roster: Roster, me: int, instance: int | None) -> None:
-        self._identity, self._roster, self._me = identity, roster, me
+        self._roster, self._me = roster, me
         self._rank, self._processes = roster.ranks[me], len(roster.members)
         self.description = identity.describe(roster)
         self._configuration = crc32(self.description.encode())
@@ -66,7 +66,7 @@ class Membership:
 
     def require_member(self, frame: Frame) -> int:
         """Return the member that has sent a frame. Raises FrameError unless it is from a peer, to this node."""
-        if frame.configuration != self._configuration and not self._is_alias(frame.configuration):
+        if frame.configuration != self._configuration:
             raise self.refuse_stranger(frame.sender)
         is_from_peer = 1 <= frame.sender <= self._processes and frame.sender != self._rank
         if not is_from_peer or frame.to != self._rank:
@@ -76,9 +76,6 @@ class Membership:
         if frame.report and not len(frame.report.stable) == len(frame.report.last) == self._processes + 1:
             raise FrameError("a frame has the wrong fields")
         return self._roster.find_member(frame.sender)
-
-    def _is_alias(self, configuration: int) -> bool:
-        return any(crc32(text.encode()) == configuration for text in self._identity.list_descriptions(self._roster))
 
     def merge(self, frame: Frame) -> None:
         """Learn the instances in a member's frame. Raises StateLost or PeerRefused if they contradict those known."""

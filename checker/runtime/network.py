@@ -312,7 +312,7 @@ class Network:
         """Raise ConnectionError if another life has the place of the node that has sent `hello`."""
         peer = self.peers.get(hello.process)
         # The description names the epoch, so a successor may wait beside the member that it is to replace.
-        if not self._core.accepts(hello.description) or peer is None:
+        if hello.description != self._core.description or peer is None:
             return
         if peer.is_taken(connection.life) and peer.retire_if_rival(connection.life):
             self._problems.report_peer(
@@ -362,7 +362,7 @@ class Network:
         has_moved = self._confirms_move(hello)
         if not has_moved:
             self._require_same_addresses(hello, peer)
-        if not self._core.accepts(hello.description):
+        if hello.description != self._core.description:
             advice = advise_on_code(self._core.description, hello.description)
             raise PeerRefused(f"it runs {hello.description!r:.500}, and this node {self._core.description!r}{advice}")
         if hello.process != peer or peer not in self.peers:

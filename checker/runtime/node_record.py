@@ -26,7 +26,7 @@ _REMEDY = "restore a backup, or let the other members replace this one with chan
 
 def pack_node_record(identity: Identity, roster: Roster, me: int, fields: dict[str, Any], other_checksum: int) -> bytes:
     """Return the record with these further fields. `other_checksum` is that of all other records."""
-    names = {"description": identity.describe(roster), "aliases": identity.stored_aliases}
+    names = {"description": identity.describe(roster), "aliases": []}  # version 4 has that field, and 0.16 reads it
     record = {"version": STORED_VERSION, "me": me} | names | fields
     return _pack(record | {"checksum": crc32(_pack(record), other_checksum)})
 
@@ -46,7 +46,7 @@ def unpack_node_record(stored: Mapping[str, bytes], other_checksum: int) -> dict
 
 
 def adopt_record(record: Mapping[str, Any], identity: Identity, given: Roster, me: int) -> Roster:
-    """Return the roster with which the node goes on, and give `identity` its stored aliases.
+    """Return the roster with which the node goes on.
 
     The stored members replace the `given` ones if this node has ever asked to change them. Raises StorageError if the
     record is that of another node, group or epoch.
@@ -73,7 +73,6 @@ def adopt_record(record: Mapping[str, Any], identity: Identity, given: Roster, m
         is_joining = stored.epoch > 1 and not has_changed and count_known(record["instances"]) == 1
         is_revised = is_joining and record["me"] == me and stored.members != given.members
         raise StorageError(f"{cause}. {REVISED_CHANGE_REMEDY}" if is_revised else cause)
-    identity.stored_aliases = list(record["aliases"])
     return roster
 
 
@@ -82,8 +81,7 @@ def _migrate_names(record: Mapping[str, Any], identity: Identity, roster: Roster
     name, group, rest = str.rpartition(record["description"], identity.describe_group(roster))
     if not group or rest or not _is_former_name(name, identity, record):
         return record
-    aliases = {name, record.get("announced", name)} - {identity.algorithm}
-    return {**record, "description": identity.describe(roster), "aliases": sorted(aliases)}
+    return {**record, "description": identity.describe(roster)}
 
 
 def _is_former_name(name: str, identity: Identity, record: Mapping[str, Any]) -> bool:

@@ -94,7 +94,7 @@ class Succession:
             frame = decode_frame(data)
             self._require_route(frame.sender, frame.to, sender)
             return self._answer_earlier(frame.sender)
-        if not self._setup.identity.accepts_checksum(envelope.group):
+        if envelope.group != self._setup.identity.checksum:
             raise self.epoch.membership.refuse_stranger(envelope.sender)
         self._require_route(envelope.sender, envelope.to, sender)
         if envelope.epoch < present:

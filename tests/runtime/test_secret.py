@@ -66,7 +66,7 @@ class TestAdmission:
     @pytest.mark.parametrize(
         ("nonce", "text"),
         [
-            (MARK + bytes(13), r"it has no secret\. If it runs precede 0\.15, give this node insecure=True until"),
+            (MARK + bytes(13), r"it has no secret\. If it runs a release before precede 0\.16, stop all members"),
             (bytes(16), r"it runs a release before precede 0\.15: stop all members"),
         ],
         ids=["0.15", "0.8"],

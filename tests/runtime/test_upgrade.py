@@ -9,12 +9,10 @@ import sys
 from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
-from zlib import crc32
 
 import msgpack
 import pytest
 
-from precede.checker.runtime.frames import decode_envelope, decode_frame, encode_envelope, encode_frame
 from precede.models import ks
 from precede.models.rst import RST
 from precede.runtime import Core, PeerRefused, StorageError
@@ -22,7 +20,7 @@ from tests.common.support.cores import Group
 
 ROOT = Path(__file__).parents[2]
 RELEASED = ROOT / "tests" / "released"
-PREVIOUS_RELEASE = "a2890072"
+PREVIOUS_RELEASE = "f0bdf146"
 MEMBER, GROUPS = ROOT / "tests" / "cases" / "runtime" / "upgraded_member.py", 7
 
 
@@ -36,27 +34,14 @@ def weigh(names, me, **options):
     return Core(Weighted(weights=[{name: {"b": 1, "a": name} for name in names}]), me=me, processes=2, **options)
 
 
-def pass_question(one, two, rewrite=bytes):
-    """Return what `two` delivers if `one` sends a question, whose frames are rewritten on their way."""
+def pass_question(one, two):
+    """Return what `two` delivers if `one` sends a question."""
     one.send(b"question")
     for _, frame in two.take_output().frames:
         one.receive(frame)
     for _, frame in one.take_output().frames:
-        two.receive(rewrite(frame))
+        two.receive(frame)
     return [delivery.payload for delivery in two.take_output().deliveries]
-
-
-def rename(description):
-    """Return a function that rewrites a frame as if its sender had this description."""
-
-    def rewrite(data):
-        envelope = decode_envelope(data)
-        frame = decode_frame(envelope.frame if envelope else data)
-        data = encode_frame(frame._replace(configuration=crc32(description.encode())))
-        group = crc32(description.partition(" for ")[0].encode())
-        return encode_envelope(envelope._replace(frame=data, group=group)) if envelope else data
-
-    return rewrite
 
 
 @pytest.mark.parametrize("epoch", [1, 2])
@@ -64,24 +49,14 @@ class TestDicts:
     def test_their_order_is_no_part_of_the_name(self, epoch):
         one, two = weigh("bcadefghij", 1, epoch=epoch), weigh("jihgfedacb", 2, epoch=epoch)
         assert one.description == two.description and pass_question(one, two) == [b"question"]
-        assert not two.accepts(weigh("bcadefghi", 1, epoch=epoch).description)
+        with pytest.raises(PeerRefused):
+            two.receive(weigh("bcadefghi", 1, epoch=epoch).build_greeting(2))
 
     def test_a_store_opens_with_another_order_but_not_with_another_entry(self, epoch):
         stored = weigh("bca", 1, epoch=epoch, stored={}).take_output().changes
         weigh("abc", 1, epoch=epoch, stored=stored)
         with pytest.raises(StorageError, match="the stored state is that of"):
             weigh("ab", 1, epoch=epoch, stored=stored)
-
-    @pytest.mark.parametrize(("names", "needs_handshake"), [("ba", False), ("ab", True)])
-    def test_a_peer_of_0_15_may_leave_them_unsorted(self, names, needs_handshake, epoch):
-        one, two = weigh("ba", 1, epoch=epoch), weigh(names, 2, epoch=epoch)
-        own = two.description
-        theirs = "Weighted(weights=[{'b': {'b': 1, 'a': 'b'}, 'a': {'b': 1, 'a': 'a'}}])" + own.partition("])")[2]
-        if needs_handshake:
-            with pytest.raises(PeerRefused):
-                two.receive(rename(theirs)(one.build_greeting(2)))
-            assert two.accepts(theirs)
-        assert pass_question(one, two, rename(theirs)) == [b"question"] and two.description == own
 
 
 def read_cores(release):
@@ -112,7 +87,6 @@ class TestMigration:
         stored |= Core(model, me=3, processes=3, stored=stored).take_output().changes
         core = Core(model, me=3, processes=3, stored=stored)
         assert core.description == Core(model, me=3, processes=3).description != old_description
-        assert core.accepts(old_description)  # a peer that has come from 0.7 to 0.15 still has it
         assert caplog.text.count("does not show whether the model's code has been edited") == 1
         with pytest.raises(StorageError, match="Restore the model's code"):
             Core(self.edit(model, tmp_path), me=3, processes=3, stored=stored)
@@ -197,24 +171,19 @@ class Members:
 
 @pytest.mark.external
 @pytest.mark.release_only
-@pytest.mark.parametrize(
-    ("before", "rounds"),
-    [({}, [{"insecure": True}, {}]), ({"secret": "sixteen bytes or more"}, [{"secret": "sixteen bytes or more"}])],
-    ids=["defaults", "secret"],
-)
-def test_a_group_is_upgraded_from_the_previous_release_one_node_at_a_time(before, rounds, tmp_path):
+@pytest.mark.parametrize("options", [{}, {"secret": "sixteen bytes or more"}], ids=["defaults", "secret"])
+def test_a_group_is_upgraded_from_the_previous_release_one_node_at_a_time(options, tmp_path):
     sources, members = tmp_path / "sources", Members(tmp_path)
     runpy.run_path(str(ROOT / ".ci" / "compare_answers.py"))["install_sources"](PREVIOUS_RELEASE, sources)
     (sources / "msgpack").symlink_to(msgpack.__path__[0])
     try:
         for me in (1, 2, 3):
-            members.start(me, before, sources)
+            members.start(me, options, sources)
         members.exchange("before")
-        for number, options in enumerate(rounds):
-            for me in (1, 2, 3):
-                members.exchange(f"round-{number}-{me}", restarted=me, options=options)
-                if (number, me) == (0, 1):  # from here on, frames are in envelopes
-                    assert members.ask(dict.fromkeys((1, 2, 3), "change 2"))[me] == [2] * GROUPS
+        for me in (1, 2, 3):
+            members.exchange(f"round-{me}", restarted=me, options=options)
+            if me == 1:  # from here on, frames are in envelopes
+                assert members.ask(dict.fromkeys((1, 2, 3), "change 2"))[me] == [2] * GROUPS
     finally:
         for me in list(members.processes):
             members.stop(me)

@@ -46,6 +46,6 @@ for model in (Asserts, Sets):
         stored = {key: bytes.fromhex(value) for key, value in records.items()}
         core = Core(model, me=1, processes=2, epoch=epoch, stored=stored)
         records.update({key: value.hex() for key, value in core.take_output().changes.items()})
-        assert Core(model, me=2, processes=2, epoch=epoch).accepts(core.description)
+        assert Core(model, me=2, processes=2, epoch=epoch).description == core.description
         print(core.description)
 file.write_text(json.dumps(stores, indent=1) + "\n")
