@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from precede.checker.support.output_kinds import PLOTTED_VALUES, UNMARKED_PLOT
+from precede.checker.support.output_kinds import PLOT, PLOTTED_VALUES
 from precede.checker.support.outputs import has_signature
 from .storage import StoragePath, remove
 
@@ -48,7 +48,7 @@ def _is_users_figure(file: StoragePath) -> bool:
     if not isinstance(file, Path) or file.parent.name != "figures" or file.stat().st_size == 0:
         return False
     has_table = has_signature(file.with_suffix(".csv"), PLOTTED_VALUES)
-    return not (has_table and (file.suffix == ".csv" or has_signature(file, UNMARKED_PLOT)))
+    return not (has_table and (file.suffix == ".csv" or has_signature(file, PLOT)))
 
 
 def _remove_generated(folder: StoragePath, pattern: str) -> None:

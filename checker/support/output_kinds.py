@@ -42,8 +42,6 @@ DRAWING = Kind(
     rb"|\x89PNG.*tEXtSoftware\0precede|%PDF.*/Creator \(precede\)",
 )
 PLOT = Kind("a plot", rb"<\?xml.*<dc:title>precede</dc:title>|\x89PNG.*tEXtSoftware\0precede")
-UNMARKED_PLOT = Kind("a plot", PLOT.signature + rb"|<\?xml[^\n]*\n<!DOCTYPE svg .*Matplotlib|\x89PNG.*Matplotlib")
-"""Up to 0.15, a plot looks like any other of Matplotlib."""
 PLOTTED_VALUES = Kind("a table", rb"(panel,line,x|delay,processes,model,figure),mean,low,high,seeds")
 FINDINGS = Kind("a page of findings", rb"# Findings\n\n\d+ claims of the papers|<!-- Written by `precede claims")
 CONDITION = Kind("a verification condition", rb"; A verification condition of precede")

@@ -293,12 +293,11 @@ def test_the_outputs_of_every_release_may_be_replaced(release, tmp_path):
 
 
 @pytest.mark.slow
-def test_a_comparison_replaces_its_figure_and_that_of_an_earlier_release_but_not_the_users(capsys):
+def test_a_comparison_replaces_its_own_files_but_no_figure_of_the_users(capsys):
     shutil.unpack_archive(SAMPLES / "folders.zip")
     line = ["study", "compare", "rst", "--processes", "3", "--seeds", "1", "--measured", "5"]
-    Path("comparison/figure.png").write_bytes(unmarked := b"\x89PNG tEXtSoftware\0Matplotlib")
     assert run(line) == run(line) != 2
-    Path("comparison/figure.png").write_bytes(unmarked)
+    Path("comparison/figure.png").write_bytes(b"\x89PNG tEXtSoftware\0Matplotlib")
     assert_refused(line, "figure.png", capsys)
 
 

@@ -10,8 +10,7 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import LogLocator, NullLocator
 
-from ..study.plot_files import PNG_METADATA, SVG_METADATA
-from ..study.plotting import style_of
+from ..study.plotting import PNG_METADATA, SVG_METADATA, style_of
 from .summary import Point, choose_measure
 
 PANELS = {"bytes": "bytes on the wire, per copy", "latency": "send to delivery, ms", "memory": "bytes in a process"}

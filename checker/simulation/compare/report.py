@@ -22,7 +22,6 @@ from precede.checker.support.formats import STUDY_COMPARISON
 from precede.checker.support.outputs import require_folder, write_output
 from ..local_runs import describe_changes, list_simulation_limits, require_effective
 from ..outcome import COUNTS, list_failure_codes
-from ..study.plot_files import choose_plot_kind
 from ..study.plotting import SENDER_BYTES_NOTE
 from ..study.statistics import Row
 from ..workload import Workload
@@ -39,9 +38,8 @@ SHORTENED_NOTE = "the header kept growing, so the runs were shortened; give --me
 
 def prepare_folder(folder: Path) -> None:
     """Create the folder, and check before the runs that its files may be written. Raises as `require_folder` does."""
-    figure = choose_plot_kind(folder / "table.csv", folder / RUNS_FILE)
-    files = {"figure.svg": figure, "figure.png": figure, "table.csv": kinds.PLOTTED_VALUES, RUNS_FILE: kinds.RESULT}
-    require_folder(folder, "--out", files)
+    figures = {"figure.svg": kinds.PLOT, "figure.png": kinds.PLOT}
+    require_folder(folder, "--out", figures | {"table.csv": kinds.PLOTTED_VALUES, RUNS_FILE: kinds.RESULT})
     require_folder(folder / "runs", "--out", {})
 
 
@@ -113,7 +111,7 @@ class LoadComparison(MeasurementResult):
         if self.missing and any((folder / name).exists() for name in FILES):
             return []
         for ending, content in render_figure(self.points, self.caption).items():
-            write_output(folder / f"figure.{ending}", content, kinds.UNMARKED_PLOT, "--out")
+            write_output(folder / f"figure.{ending}", content, kinds.PLOT, "--out")
         write_output(folder / "table.csv", summary.format_csv(self.points), kinds.PLOTTED_VALUES, "--out")
         write_output(folder / RUNS_FILE, json.dumps(self.as_json(), indent=1) + "\n", kinds.RESULT, "--out")
         return [folder / name for name in FILES]

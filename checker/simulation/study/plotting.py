@@ -13,13 +13,15 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from precede.checker.spark.storage import StoragePath, atomic_write, write_text
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import escape_csv_formula
-from .plot_files import PNG_METADATA, SVG_METADATA
 from .statistics import Estimate, ResultRows
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
     from matplotlib.figure import Figure
 
+SVG_METADATA = {"Date": None, "Creator": "precede"}
+PNG_METADATA = {"Software": "precede"}
+"""These two mark a plot as precede's own, so that a later run may replace it."""
 COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9", "#000000", "#999999")
 MARKERS = ("o", "s", "^", "D", "v", "P", "X", "*")
 DASHES = ("-", "--", "-.", ":", (0, (5, 1)), (0, (1, 1)), (0, (3, 1, 1, 1)), "-")

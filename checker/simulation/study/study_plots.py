@@ -6,18 +6,15 @@ Most plots show the control information of a copy against the number n of proces
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from itertools import product
-from pathlib import Path
 
 from precede.checker.spark.storage import StoragePath, require_own_files
-from precede.checker.support.output_kinds import PLOTTED_VALUES
+from precede.checker.support.output_kinds import PLOT, PLOTTED_VALUES
 from ..outcome import HEADERS_NOTE
 from . import statistics
-from .plot_files import choose_plot_kind
 from .plotting import SENDER_BYTES_NOTE, Line, Panel, Plot, write_plot
 from .points import SUBTRACTING_PRS
 from .statistics import Estimate, Metric, NothingMeasured, ResultRows, bytes_fraction, bytes_with_signals
 from .studies import DELAY_GROUPS, LOADS, PRS_VARIANTS, SA_THRESHOLD_NAMES, sa_thresholds
-from .study_folder import SETTINGS_FILE
 
 
 def draw_figures(
@@ -31,9 +28,8 @@ def draw_figures(
     written = []
     missing = missing or {}
     plots = list(PLOT_BUILDERS[study](rows))
-    if isinstance(out, Path):
-        for plot in plots:
-            _require_own_figure(out, plot.name)
+    for name in (plot.name for plot in plots):
+        require_own_files(out, {f"{name}.svg": PLOT, f"{name}.png": PLOT, f"{name}.csv": PLOTTED_VALUES})
     for plot in plots:
         panels = [panel for panel in plot.panels if _has_points(panel)]
         if panels:
@@ -42,11 +38,6 @@ def draw_figures(
                 plotted, unfinished = rows.where(group=plot.group), missing.get(plot.group, 0)
             written += write_plot(plot._replace(panels=panels), plotted, unfinished, out)
     return written
-
-
-def _require_own_figure(folder: Path, name: str) -> None:
-    figure = choose_plot_kind(folder / f"{name}.csv", folder.parent / SETTINGS_FILE)
-    require_own_files(folder, {f"{name}.svg": figure, f"{name}.png": figure, f"{name}.csv": PLOTTED_VALUES})
 
 
 def _has_points(panel: Panel) -> bool:
