@@ -18,14 +18,14 @@ DIAL = Path(__file__).parents[1] / "cases" / "tla" / "misleading" / "Dial.tla"
 RELEASE = pytest.mark.release_only
 
 
-def test_the_repair_removes_two_calls_and_nothing_else():
+def test_the_repair_removes_one_call_and_nothing_else():
     jar = select_jar()
     original, repaired = jar.read(liveness_repair.TABLE_CLASS), liveness_repair.repair_table_class(jar)
     if jar.sources >= liveness_repair.FIXED:
         assert original and repaired is None
     else:
         changed = [new for old, new in zip(original, repaired, strict=True) if old != new]
-        assert changed == [0] * 6  # the high byte of each method's index is 0 already
+        assert changed == [0] * 3  # the high byte of the method's index is 0 already
 
 
 @needs_java

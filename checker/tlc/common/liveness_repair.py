@@ -3,7 +3,9 @@
 TLC puts the states of a strongly connected component into a hash table, and scans its buckets. A look-up during that
 scan enlarges the table if it is just three quarters full, as with 96 or 192 states, and the scan then skips half of
 them. No text of a specification shows this. So precede does what the makers' fix does, in a copy of the compiled class
-that comes before the jar on the class path: a look-up no longer enlarges the table. Insertions still keep room in it.
+that comes before the jar on the class path: `getLoc` no longer enlarges the table. Insertions still keep room in it.
+
+A second search with other fingerprints would be no remedy: it can miss the cycle too, and doubles the time.
 """
 
 import re
@@ -18,18 +20,18 @@ TABLE_CLASS = "tlc2/tool/liveness/TableauNodePtrTable.class"
 GROWING_LOOK_UP = re.compile(
     rb"(?<=\x2a\xb4..\x2a\xb4..\xa1\x00\x07)"  # if (count >= thresh)
     rb"\x2a[\xb6\xb7].."  # grow();
-    rb"(?=\x1f\x88\x12.\x7e\x2a\xb4..\x70\x36\x04)",  # int loc = ((int) k & 0x7FFFFFFF) % length, as the fifth local
+    rb"(?=\x1f\x88\x12.\x7e\x2a\xb4..\x70\x36\x04"  # int loc = ((int) k & 0x7FFFFFFF) % length, as the fifth local
+    rb"\x2a\xb4..\x15\x04\x32\x3a\x05\x19\x05\xc7\x00\x05\x02\xac)",  # if (nodes[loc] == null) return -1;
     re.DOTALL,
 )
-"""The call of `grow` in the two look-ups, `get` and `getLoc` (The Java Virtual Machine Specification, chapter 6)."""
-LOOK_UPS = 2
+"""The call of `grow` in `getLoc` (The Java Virtual Machine Specification, chapter 6)."""
 NO_OPERATIONS = bytes(4)
 
 
 def repair_table_class(jar: Jar) -> bytes | None:
     """Return the corrected class; None if this TLC does not have the defect in the known form."""
     code, count = GROWING_LOOK_UP.subn(NO_OPERATIONS, jar.read(TABLE_CLASS))
-    return code if count == LOOK_UPS else None
+    return code if count == 1 else None
 
 
 def write_repair(jar: Jar, folder: Path) -> list[Path]:
