@@ -49,6 +49,7 @@ def take_samples(
     seconds: float,
     progress: ProgressLine | None,
     begun: sampling.Sampling | None = None,
+    advisor: Advisor | None = None,
 ) -> Samples:
     """Sample runs beyond the problem's bound, whose search has taken so many `seconds`, or finish those `begun`.
 
@@ -63,7 +64,7 @@ def take_samples(
             return taking.take(replace(limits, spent=limits.spent + seconds + search_time() - started), show)
 
     samples = finish(nullcontext(begun) if begun else _open_sampling(options, problem))
-    advisor, declared = _Advisor(problem, is_command=progress is not None), dict[str, int]()
+    advisor, declared = advisor or Advisor(problem, is_command=progress is not None), dict[str, int]()
     # Follow the advice before it is given: a smaller run may fail too.
     while (limit := advisor.find_limit(samples)) and advisor.may_be_too_high(*limit):
         declared |= [limit]
@@ -93,16 +94,20 @@ def add_samples(
     samples = take_samples(options, problem, outcome.result.seconds, progress, begun)
     if not samples.violation:
         return add_verdict(outcome, samples)
-    advice = _Advisor(problem, is_command=progress is not None).explain(samples)
+    advice = Advisor(problem, is_command=progress is not None).explain(samples)
     return add_verdict(outcome, samples, advice, _format_command(options))
 
 
 @dataclass(frozen=True)
-class _Advisor:
+class Advisor:
     """Says which bound a failing run has exceeded, and only then how to exclude it."""
 
     problem: Problem
     is_command: bool
+    searched: str = ""
+    """What the search within the bound has shown, if it was not that of `check`."""
+    without_samples: tuple[str, str] = "--no-strict", "strict=False"
+    """The option and the keyword that leave the samples out."""
 
     def find_limit(self, samples: Samples) -> tuple[str, int] | None:
         """Return the declaration that would exclude the failing run; None if none has failed, or none is advised.
@@ -127,7 +132,8 @@ class _Advisor:
     def explain(self, samples: Samples) -> str:
         """Return the line that follows a failing run."""
         bounds, calls = self.problem.bounds, self.problem.calls
-        searched = f"no run with {bounds.processes} processes and up to {counted(bounds.sends, 'send')} fails"
+        sends = counted(bounds.sends, "send")
+        searched = self.searched or f"no run with {bounds.processes} processes and up to {sends} fails"
         if (found := self.find_limit(samples)) is None:
             return f"{searched}, so a bound of that size hides this bug"
         name, limit = found
@@ -136,7 +142,8 @@ class _Advisor:
         if (name, limit) == ("processes", bounds.processes):
             option = f"--processes {limit}" if self.is_command else f"processes={limit}"
         elif is_own_property or calls.program or calls.loaded.built_in:
-            option = "--no-strict" if self.is_command else "strict=False"
+            flag, keyword = self.without_samples
+            option = flag if self.is_command else keyword
         if calls.program or calls.loaded.built_in:  # the user has no class
             remedy = f"give {option}"
         else:

@@ -47,7 +47,7 @@ from precede.checker.support.options import (
     validate,
 )
 from precede.checker.support.portable import cpu_count
-from precede.checker.support.progress import ProgressLine, text_callback
+from precede.checker.support.progress import ProgressLine
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict
 from precede.models.catalog import CATALOG
@@ -392,24 +392,32 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
 
     Unless the user has chosen what to explore, the samples of `precede check` are taken meanwhile, and can refute.
     """
-    from precede.checker.search.beyond import sampling
     from precede.checker.search.beyond.outcome import add_verdict
     from precede.checker.search.outcome import CheckOutcome
     from precede.checker.tlc.cross_check.outcome import CrossCheck
+    from .beyond_bound import Advisor, sample_ahead, take_samples
+    from .check_options import CheckOptions
 
     started, problem = time.monotonic(), options.build_problem()
     if not options.has_default_bound:
         return _compare_with_tlc(options, problem, progress)
-    with sampling.open_sampling(problem if options.properties else add_implied_properties(problem)) as begun:
+    as_check = CheckOptions(**{name: getattr(options, name) for name in PROBLEM_FIELDS})
+    sampled = problem if options.properties else add_implied_properties(problem)
+    sampled = replace(sampled, limits=Limits(seconds=options.time_limit))
+    advisor = Advisor(
+        sampled,
+        is_command=progress is not None,
+        searched="TLC and precede find no violation within the bound",
+        without_samples=(f"--sends {DEFAULT_SENDS}", f"sends={DEFAULT_SENDS}"),
+    )
+    with sample_ahead(as_check, sampled) as begun:
         result = _compare_with_tlc(options, problem, progress)
         if not result.holds or result.precede is None:
             return result
-        limits = Limits(seconds=options.time_limit, spent=time.monotonic() - started)
-        samples = begun.take(limits, text_callback(progress))
+        samples = take_samples(as_check, sampled, time.monotonic() - started, progress, begun, advisor)
     if samples.has_failed:
-        agreed = "within the bound, TLC and precede agree; `--sends` compares a bound alone"
         outcome = CheckOutcome(result.specification.problem, result.precede, verbose=False)
-        refutation = add_verdict(outcome, samples, agreed)
+        refutation = add_verdict(outcome, samples, advisor.explain(samples))
         return CrossCheck(result.specification, list(refutation.lines()), refutation=refutation)
     if samples.stopped:
         result.walks_stopped = samples.stopped

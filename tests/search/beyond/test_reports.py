@@ -133,6 +133,16 @@ def test_compare_does_not_pass_a_model_that_check_refutes(capsys):
 def test_the_cross_check_does_not_pass_it_either(capsys):
     code, out = run(capsys, "tlc", "m_window.py")
     assert code == 12 and "violated: SendProgress; in a run beyond the bound" in out
+    assert "TLC and precede find no violation within the bound, so a bound of that size hides this bug" in out
+
+
+@needs_java
+def test_the_cross_check_advises_an_option_that_it_has(capsys):
+    Path("few.py").write_text("def few(state):\n    return sum(state.V) <= 12\n")
+    words = "tlc", "bss", "--property=few.py:few"
+    code, out = run(capsys, *words)
+    assert code == 12 and "This is a bug, unless it is made for only 12 sends: then give --sends 3" in out
+    assert run(capsys, *words, "--sends=3")[0] == 0
 
 
 def test_a_rule_is_not_proved_for_a_buffer_that_no_run_fills():
