@@ -21,7 +21,6 @@ from ..traces.findings import MAX_NAME, Finding, shorten
 from ..traces.tla_trace import Failure, TlaTrace
 from ..traces.trace_text import counterexample_lines, postcondition_lines
 
-KIND_CODES = {"deadlock": STUCK, "liveness": UNFAIR_CYCLE}
 MAX_PRINTED_LINES = 100
 MAX_LISTED_VIOLATIONS = 20
 MAY_END = "if runs are meant to end, give --no-deadlock, or write CHECK_DEADLOCK FALSE"
@@ -138,15 +137,14 @@ class SpecResult(JobResult):
 
     @property
     def failure_codes(self) -> list[int]:
-        """11 for a deadlock, 12 for a violation of safety, and 13 for one of liveness."""
-        return [KIND_CODES.get(self.failure.kind, VIOLATED)] if self.failure else []
+        """11 for a deadlock, 12 for a violation of safety, 13 for one of liveness, and 75 or 76 for an error."""
+        codes = {"deadlock": STUCK, "liveness": UNFAIR_CYCLE, "error": self.error_code}
+        return [codes.get(self.failure.kind, VIOLATED)] if self.failure else []
 
     @property
     def exit_code(self) -> int:
-        """The code of the verdict, unless it is that of an error or TLC's own."""
-        if self.tlc_code is not None:
-            return self.tlc_code
-        return self.error_code if self.verdict is Verdict.ERROR else super().exit_code
+        """The code of the verdict; with --drop-in, TLC's own."""
+        return super().exit_code if self.tlc_code is None else self.tlc_code
 
     def lines(self) -> list[Text]:
         """Return the verdict and the counts, then the counterexample, coverage, printed values and warnings."""
