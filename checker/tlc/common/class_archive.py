@@ -24,6 +24,8 @@ SECONDS = 60
 DIGEST_LENGTH = 16
 OPTION_VARIABLES = ("JDK_JAVA_OPTIONS", "JAVA_TOOL_OPTIONS", "_JAVA_OPTIONS")
 """An archive that was made with their options might not fit a start without them."""
+START_OPTIONS = ("-Xlog:cds*=off", "-XX:CompileThresholdScaling=10", "-Djfr.unsupported.vm=true")
+"""Java compiles no code that only the start uses, and does not set up its Flight Recorder for TLC's events."""
 MODULE = r"""---- MODULE Start ----
 EXTENDS Integers, Sequences, FiniteSets, TLC
 VARIABLE s
@@ -55,7 +57,7 @@ def provide_archive(jar: Jar) -> list[str]:
             with temporary_folder("partial-", parent=folder) as partial:
                 _record_classes(java.command, jar.path, Path(partial)).replace(archive)
         if archive.stat().st_size:
-            return [f"-XX:SharedArchiveFile={archive.absolute()}", "-Xlog:cds*=off"]
+            return [f"-XX:SharedArchiveFile={archive.absolute()}", *START_OPTIONS]
     return []
 
 

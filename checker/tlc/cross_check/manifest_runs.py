@@ -22,6 +22,9 @@ from .result import TlcResult
 from .runner import run_tlc
 from .specification import Specification, generate_modules
 
+SHORT_SEARCH, SHORT_TEMPORAL_SEARCH = 50_000, 900
+"""TLC checks so many transitions within seconds, before Java's optimising compiler pays. So it does a failing run."""
+
 
 @dataclass(frozen=True)
 class EntryResult:
@@ -82,6 +85,7 @@ def run_entry(
         tlc_result = run_tlc(
             run.model, loaded.readings, run.bounds, run.properties, settings=loaded.settings, temporal=run.temporal,
             time_limit=time_limit, on_progress=on_progress, jar=jar,
+            is_short=(run.transitions or 0) <= (SHORT_TEMPORAL_SEARCH if run.temporal else SHORT_SEARCH),
         )  # fmt: skip
     raise_if_interrupted(tlc_result.stopped)
     own_result = model_check(problem, on_progress)

@@ -151,9 +151,11 @@ class Tools:
             options += simulation_options(run.simulation)
         options += [*(run.passed.search if search.may_count_coverage else ()), *(run.passed.once if is_first else ())]
         is_long_liveness = search.may_count_coverage and search.config.names("PROPERTY") and not run.simulation
-        java_options = [*JAVA_OPTIONS, *(() if is_long_liveness else [FREQUENT_PROGRESS_OPTION]), *run.passed.java]
-        java_options += [
+        java_options = [
+            *JAVA_OPTIONS,
             *run.start_options,
+            *(() if is_long_liveness else [FREQUENT_PROGRESS_OPTION]),
+            *run.passed.java,
             *self.java_options,
             *search.java_options,
             f"-DTLA-Library={os.pathsep.join(map(str, folders))}",
