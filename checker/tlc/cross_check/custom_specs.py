@@ -78,7 +78,7 @@ def use_specification(
         if tla_specs.WORKLOAD_MODULE not in bases or not {"Spec", "TypeOK"} <= tla_specs.collect_definitions(root):
             raise SpecificationError(
                 f"the module {root} must extend CausalSystem or CausalTransport, and define Spec and TypeOK: "
-                "docs/guides/tlc.md has an example, and `precede tlc null --write-spec FOLDER` writes a small one to "
+                "tla/README.md has an example, and `precede tlc null --write-spec FOLDER` writes a small one to "
                 "start from"
             )
         declared = {name for text in modules.values() for name in _find_declared_names(VARIABLES_CLAUSE, text)}

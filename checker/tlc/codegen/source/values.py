@@ -42,7 +42,7 @@ class Variable(NamedTuple):
 class Untranslatable(Unsupported):
     """The code has a construct without a translation to TLA+."""
 
-    def __init__(self, what: str, instead: str = "docs/reference/tlc.md lists what is translated") -> None:
+    def __init__(self, what: str, instead: str = "docs/guides/tlc.md lists what is translated") -> None:
         super().__init__(what, instead)
 
 
