@@ -332,6 +332,9 @@ def _check_whole_bound(run: TlcRun, small: _SmallBounds, ours: Result, compares_
     is_small = False
     with suppress(ModelError):  # beyond a violation
         is_small = not compares_states and run.problem.bounds.sends in small.sizes
+    # A state of a generated or supplied module may take far longer than one of those in tla/.
+    if total and total <= QUICK_STATES and not run.temporal and not run.specification.modules:
+        run = replace(run, is_short=True)
     return run.execute(dump if compares_states or is_small else None)
 
 
