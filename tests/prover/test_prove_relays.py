@@ -48,7 +48,7 @@ def induct(model, **options):
 
 
 @pytest.mark.parametrize(("model", "traffic"), [
-    ("centralised", Traffic()), ("flooding", Traffic(True)), ("no-waiting", Traffic(True, True)),
+    ("centralised", Traffic(in_order=True)), ("flooding", Traffic(True)), ("no-waiting", Traffic(True, True)),
 ])  # fmt: skip
 def test_random_runs_show_how_messages_travel(model, traffic):
     problem = build_problem(model)

@@ -158,6 +158,8 @@ def _with_entries(shape: Entries, old: Any, entries: list[Any]) -> Any:
         entries.sort()
     elif shape.is_heap:
         heapq.heapify(entries)
+    elif shape.is_sender_queue and has_order(shape):
+        entries.sort(key=partial(entry_key, shape))
     return _with_items(old, entries)
 
 

@@ -2,8 +2,7 @@
 
 from collections.abc import Iterable
 
-from ...trusted.symexec.encoding.shapes import Shape, walk_shapes
-from ...trusted.symexec.loops.loop_variables import has_message
+from ...trusted.symexec.encoding.shapes import Shape, has_message, walk_shapes
 from ...trusted.theories.network.redundant_fields import find_collections
 from ...trusted.theories.theory import SYSTEM, Conjunct
 from .atoms import DELIVERED, HAS_ARRIVED, HAS_LEFT, SENT

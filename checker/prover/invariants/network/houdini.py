@@ -18,7 +18,8 @@ from itertools import islice
 from precede.proofs.framework.solver import Undecided
 from ...trusted.condition_solver import RESOURCE_LIMITS
 from ...trusted.smt import terms as smt
-from ...trusted.symexec.translation.model_interface import ME, SENDER
+from ...trusted.symexec.encoding.sender_queues import find_flat_buffers
+from ...trusted.symexec.translation.model_interface import ME, SENDER, STATE
 from ...trusted.theories.base.axioms import d, k, t
 from ...trusted.theories.network.conditions import NetworkConditions
 from ...trusted.theories.theory import SYSTEM, Condition, Conjunct, Theory
@@ -79,7 +80,8 @@ class NetworkSearch(InvariantSearch):
         # Processes are symmetric, so two can be fixed. A relayed or own copy comes back to its sender, however.
         may_return = conditions.protocol.relays or conditions.self_addressed != "forbidden"
         fixed = {ME: 1} if may_return else {ME: 1, SENDER: 2}
-        self._scopes = [SmallScope(conditions.size or n, numbers, fixed, budget.deadline) for n, numbers in SCOPES]
+        queues = [f"all {path}" for path, _ in find_flat_buffers(conditions.protocol.state, STATE)]
+        self._scopes = [SmallScope(conditions.size or n, ints, fixed, budget.deadline, queues) for n, ints in SCOPES]
         needs_pair = conditions.traffic.second_copies and not conditions.size
         self._pair_scope = SmallScope(*PAIR_SCOPE, fixed, budget.deadline) if needs_pair else None
         self._selector = _ClauseSelector(conditions, self.clauses, self.dropped, budget)

@@ -23,7 +23,7 @@ from precede.models import Message, Packet
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Tables
 from ...trusted.smt.terms import DEST, PROCESS
-from ...trusted.symexec.encoding.cells import NO_REPEATED_ENTRY, ONE_ENTRY_PER_KEY
+from ...trusted.symexec.encoding.cells import IN_SENDER_ORDER, NO_REPEATED_ENTRY, ONE_ENTRY_PER_KEY
 from ...trusted.symexec.encoding.shapes import Entries
 from ...trusted.symexec.encoding.tabulation import entry_key, tabulate
 from ...trusted.symexec.errors import NO_REWRITE, NOT_COVERED, Unsupported
@@ -42,7 +42,7 @@ from ..comparison.protocol_agreement import find_signal_kinds
 
 DUE_TO_STYLE = {
     ONE_DELIVERY, DELIVERS_OWN_PACKET, ONE_ITERATION, KEY_IS_NUMBER, NO_TIES, ONLY_ONE, ONE_ENTRY_PER_KEY,
-    NO_REPEATED_ENTRY,
+    NO_REPEATED_ENTRY, IN_SENDER_ORDER,
 }  # fmt: skip
 """The assumptions that the same algorithm may satisfy if it is written in another way."""
 

@@ -150,7 +150,8 @@ def _collection_relation(protocol: SymbolicProtocol, component: Component, shape
 
     def describe(names: Sequence[str]) -> str:
         owner, *indices = names
-        return f"{component.collection} of {owner} has {describe_entry(indices)}"
+        name = component.collection.removesuffix("[k]")  # the queues of all senders have one name
+        return f"{name} of {owner} has {describe_entry(indices)}"
 
     axis = find_buffer_axis(protocol, shape)  # where an entry names a Message; in the relation, the owner comes first
     # A queue is stored as a tuple, and has a second predicate for its order.

@@ -111,7 +111,7 @@ def observe_traffic(loaded: LoadedModel, bounds: Bounds) -> Traffic:
                     is_stored = packet.message.sender != packet.sender and packet.message != step.message
                     second_copies |= is_stored or (packet.message, packet.to) in transmitted
                     transmitted.add((packet.message, packet.to))
-    return Traffic(second_copies)
+    return Traffic(second_copies, in_order=bounds.channel.startswith("fifo") and not second_copies)
 
 
 def checked_steps(

@@ -12,7 +12,7 @@ Terms about groups, which are sets of processes as values, are not supported.
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import lru_cache, reduce
 from itertools import product
 from typing import Any
@@ -37,11 +37,15 @@ class SmallScope:
     """An incremental SAT solver for the scope with the processes 1 to `processes` and the integers `numbers`.
 
     The variables in `fixed` have these values, and all others are free. `deadline` is a time of `time.monotonic()`.
+    The predicates named in `buffers` are false outside the scope, where no clause could exclude an entry.
     """
 
-    def __init__(self, processes: int, numbers: range, fixed: Mapping[Term, int], deadline: float | None) -> None:
+    def __init__(
+        self, processes: int, numbers: range, fixed: Mapping[Term, int], deadline: float | None,
+        buffers: Collection[str] = (),
+    ) -> None:  # fmt: skip
         self.domains: dict[str, Sequence[int]] = {PROCESS: range(1, processes + 1), INT: numbers, BOOL: (False, True)}
-        self.fixed, self.deadline = fixed, deadline
+        self.fixed, self.deadline, self.buffers = fixed, deadline, buffers
         self._reset()
 
     def _reset(self) -> None:
@@ -158,6 +162,11 @@ class SmallScope:
             outcomes = self._encode(test, values).items()
             branches = (((when,), self._encode(yes if holds else no, values)) for holds, when in outcomes)
             return self._merge_cases(term.sort, branches)
+        if term.op == "-" and term.args[0] is smt.ZERO and term.args[1].op == "greatest":
+            # A minimum is the negated maximum of negated numbers, which lie outside the scope.
+            (negated,), body = _open_binder(term.args[1])
+            tests = {x: self._encode(body, values | {negated: -x}) for x in reversed(self.domains[INT])}
+            return self._last_true(INT, {x: cases.get(True, FALSE_LITERAL) for x, cases in tests.items()})
         return self._encode_by_arguments(term, values)
 
     def _encode_by_arguments(self, term: Term, values: dict[Term, int]) -> Cases:
@@ -187,6 +196,8 @@ class SmallScope:
             # The process whose rank is the argument.
             ranks = {p: self._encode_unknown(smt.RANK, (p,)).get(at[0], FALSE_LITERAL) for p in self.domains[PROCESS]}
             return self._last_true(PROCESS, ranks)
+        if term.op == "apply" and term.data.name in self.buffers and at[-1] not in self.domains[INT]:
+            return _boolean_cases(FALSE_LITERAL)
         if term.op == "apply":
             return self._encode_unknown(term.data, at)
         if term.data is None:  # arithmetic or a comparison

@@ -15,12 +15,12 @@ from precede.checker.core.property_records import SEND_PROGRESS
 from precede.proofs.framework.solver import defer_signals
 from ...trusted.requirements import list_goals
 from ...trusted.smt.terms import PROCESS, Term, expand
-from ...trusted.symexec.encoding.shapes import ENTRY, has_groups, walk_shapes
+from ...trusted.symexec.encoding.shapes import ENTRY, has_groups, has_message, walk_shapes
 from ...trusted.symexec.errors import Unsupported
 from ...trusted.symexec.loops.buffer_loops import translate_with_loops
-from ...trusted.symexec.loops.loop_variables import has_message
 from ...trusted.symexec.translation.delta_encoding import DecodingModel
 from ...trusted.symexec.translation.handlers import SymbolicProtocol
+from ...trusted.symexec.translation.methods import KEY_IS_NUMBER
 from ...trusted.symexec.translation.model_interface import STATE
 from ...trusted.theories.network.axioms import basic_invariants
 from ...trusted.theories.network.conditions import DeltaConditions, NetworkConditions
@@ -75,12 +75,15 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
             return sample_protocol(
                 self.loaded, protocol, self.bounds, self.on_progress, runs, self.observer_type, self.interpret
             )
-        except Unsupported:  # the formulas disagree with Python, perhaps because they allow only one iteration
-            if protocol.loops or protocol.traffic.batches:
+        except Unsupported as error:  # the formulas disagree with Python, perhaps because they allow only one iteration
+            traffic = protocol.traffic
+            if error.what.endswith(KEY_IS_NUMBER) and not traffic.key_offset:  # the keys may count from 0
+                traffic = traffic._replace(key_offset=-1)
+            elif protocol.loops or traffic.batches:
                 raise
             with defer_signals():  # delays Ctrl-C while Z3 runs; unrelated to the model's signals
                 protocol = translate_with_loops(
-                    self.loaded.model, self.bounds.dests, traffic=protocol.traffic, size=self.problem.size
+                    self.loaded.model, self.bounds.dests, traffic=traffic, size=self.problem.size
                 )
             if not protocol.loops:
                 raise

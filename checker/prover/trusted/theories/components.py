@@ -103,8 +103,9 @@ def _entry_components(
     symbol = Symbol(path, sorts, BOOL)
     has_key = f"{text} has ({key})" if "," in key else f"{text} has {key or 'an entry'}"
     holder, is_dict = path.partition(".")[0], shape.kind is dict
-    yield Component(holder, symbol, present, has_key, choose_letters(sorts), is_dict, collection=text)
-    has_entry = and_(present, symbol.at_axes())
+    if not shape.has_all_keys:
+        yield Component(holder, symbol, present, has_key, choose_letters(sorts), is_dict, collection=text)
+    has_entry = present if shape.sender_queue else and_(present, symbol.at_axes())  # a missing queue counts as empty
     yield from find_components(non_key_shape(shape), path + ENTRY, f"{text}[{key}]", sorts, has_entry)
 
 

@@ -13,8 +13,7 @@ from precede.checker.core.problem import Problem
 from ..smt import terms as smt
 from ..smt.terms import DEST, Term
 from ..symexec.encoding.cells import definitions_of
-from ..symexec.encoding.shapes import walk_shapes
-from ..symexec.loops.loop_variables import has_message
+from ..symexec.encoding.shapes import has_message, walk_shapes
 from ..symexec.translation.handlers import Handler, SymbolicProtocol
 from ..symexec.translation.model_interface import CONTROL, ME, NUMBER, SENDER, STATE, TO
 from .base import axioms

@@ -24,7 +24,7 @@ from ..errors import Unsupported
 from ..values import Branch, SymCollection, Value, Words, is_word
 from ..values.item_order import has_at_most_one_item, precedes
 from . import shapes
-from .shape_inference import infer_shape
+from .shape_inference import infer_state_shape
 from .shapes import Entries, Fields, Padded, Scalar, Shape, Vector, get_part, key_values, order_symbol, with_key_parts
 
 Require = Callable[[Term, str], None]
@@ -32,6 +32,7 @@ Require = Callable[[Term, str], None]
 
 ONE_ENTRY_PER_KEY = "two entries with the same key are equal"
 NO_REPEATED_ENTRY = "no two entries of a stored tuple have the same numbers"
+IN_SENDER_ORDER = "each sender's queue is in the order of the numbers of its messages"
 
 _BLANKS = {BOOL: smt.FALSE, INT: smt.ZERO, PROCESS: smt.variable("me", PROCESS)}
 """For each sort, the value of the functions of an absent entry, or of a value that is None."""
@@ -150,14 +151,23 @@ def _define_entries(shape: Entries, value: Value, place: _Place, require: Requir
     key = tuple(smt.variable(f"axis{i}", x.sort) for i, x in enumerate(shape.keys().values(), len(place.axes)))
     has_key, entry = _find_entry(shape, value or SymCollection(set, ()), key, require_if_present)
     at_key = place.with_axes(*key)
-    yield at_key.define(BOOL, has_key)
+    if not shape.has_all_keys:
+        yield at_key.define(BOOL, has_key)
     in_entry = at_key.child("entry")._replace(present=smt.and_(place.present, has_key))
+    if shape.sender_queue and entry:  # the queue of a missing key counts as empty
+        queue = sym.value_of(entry)
+        entries = SymCollection(queue.kind, sym.filter_branches(queue, lambda _: has_key))
+        entry, in_entry = sym.tuple_of(sym.key_of(entry), entries), at_key.child("entry")
     yield from _define(shapes.non_key_shape(shape), entry, in_entry, require)
     # A predicate on keys cannot count, so it encodes a sequence exactly only if no key occurs twice.
     if shape.is_sequence:
         twice = sym.has_several(_restrict_to_key(shape, value or sym.tuple_of(), key))
         require(smt.not_(smt.and_(place.present, twice)), NO_REPEATED_ENTRY)
-    if shapes.has_order(shape):
+    if shapes.has_order(shape) and shape.is_sender_queue:
+        (number,), other = key, smt.fresh(INT)
+        is_ahead = precedes(*(_restrict_to_key(shape, value or sym.tuple_of(), (x,)) for x in (number, other)))
+        require_if_present(smt.implies(is_ahead, sym.BY_NUMBER(number, other)), IN_SENDER_ORDER)
+    elif shapes.has_order(shape):
         ahead = order_symbol(shape, place.path)  # it takes two keys, one after the other
         keys = ahead.axes[: len(key)], ahead.axes[len(key) :]
         yield Cell(ahead, precedes(*(_restrict_to_key(shape, value or sym.tuple_of(), one) for one in keys)), smt.TRUE)
@@ -171,7 +181,7 @@ def deduplicate(value: SymCollection, require: Require) -> SymCollection:
     """
     if value.distinct or has_at_most_one_item(value.branches):
         return value
-    shape = infer_shape(value)
+    shape = infer_state_shape(value)
     assert isinstance(shape, Entries)
     key = tuple(smt.fresh(scalar.sort) for scalar in shape.keys().values())
     test, item = _find_entry(shape, value, key, require)

@@ -33,6 +33,12 @@ def to_immutable(value: Any, shape: Shape | None = None) -> Any:
         return shape.value
     if isinstance(shape, Entries) and shape.kind is AnyOrder and isinstance(value, tuple | list | deque):
         return AnyOrder(map(to_immutable, value))
+    if isinstance(shape, Entries) and shape.sender_queue and isinstance(value, MAPPINGS):
+        return FrozenDict((to_plain(key), to_immutable(queue, shape.sender_queue)) for key, queue in value.items())
+    if isinstance(shape, Vector) and isinstance(shape.item, Entries) and isinstance(value, tuple | list):
+        return tuple(to_immutable(item, shape.item) for item in value)
+    if isinstance(shape, Fields) and shape.kind is Padded and isinstance(value, tuple | list) and value:
+        return to_immutable(value[0], shape.parts[0]), *to_immutable(value[1:], shape.parts[1])
     if isinstance(shape, Fields) and _is_struct_of(shape, value):
         parts = list(map(to_immutable, field_values(value), shape.parts))
         is_keyed = isinstance(value, (*MAPPINGS, SimpleNamespace))
@@ -86,7 +92,7 @@ def _is_blank(value: Any) -> bool:
     """Return whether the value counts as a default: 0, an empty set, a tuple of zeros, or a dict of such values."""
     if isinstance(value, FrozenDict):
         return not value.significant()
-    return all(item == 0 for item in value) if type(value) is tuple else value in (0, frozenset())
+    return all(item == 0 for item in value) if type(value) in (tuple, AnyOrder) else value in (0, frozenset())
 
 
 def field_values(value: Any) -> tuple[Any, ...]:

@@ -11,7 +11,7 @@ A value without a shape, or two shapes without a join, raise Unsupported.
 """
 
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import reduce
@@ -79,12 +79,24 @@ def infer_state_shape(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
     """Like `infer_shape`, for the state of a model with buffers: a field may also be a list of unknown order."""
     if isinstance(value, SymTuple):
         return Fields(value.kind, tuple(infer_state_shape(item, fixed) for item in value.items))
+    if sym.holds_queues(value):
+        return _infer_queues(value)
     if not isinstance(value, SymCollection) or value.kind not in (list, deque):
         return infer_shape(value, fixed)
     if value.vector or value.padded or value.ordered or value.ascending:
         return infer_shape(value, fixed)
     items = [infer_shape(branch.item) for branch in value.branches]
     return Entries(AnyOrder, reduce(join_shapes, items) if items else None, value.kind, is_heap=value.is_heap)
+
+
+def _infer_queues(value: SymCollection) -> Shape:
+    """Infer the shape of a dict, or a sequence by process, of collections of messages, whose order may be unknown."""
+    if value.padded:
+        return Fields(Padded, tuple(map(infer_state_shape, sym.unpad(value))))
+    if value.vector:
+        return Vector(value.kind, infer_state_shape(value.branches[0].item))
+    items = (_infer_entry_shape(branch.item, infer_state_shape) for branch in value.branches)
+    return Entries(dict, reduce(join_shapes, items), value.default, is_ordered=value.ordered and not value.default)
 
 
 def _make_optional(shape: Shape) -> Fields:
@@ -99,7 +111,7 @@ def _variant_of(kind: type) -> type | None:
     return None if kind is tuple else kind
 
 
-def _infer_entry_shape(item: Value) -> Shape:
+def _infer_entry_shape(item: Value, infer: Callable[[Value], Shape] = infer_shape) -> Shape:
     """Infer the shape of an entry of a set, a dict or a sorted sequence.
 
     A frozenset g of processes becomes a group, and so a part of the key, in an entry of one of these forms, where x is
@@ -109,7 +121,7 @@ def _infer_entry_shape(item: Value) -> Shape:
         (g, x)        {frozenset({1, 2}): 7}
         ((g, k), x)   {(frozenset({1, 2}), sender): 7}, unless k is a plain integer
     """
-    shape = infer_shape(item)
+    shape = infer(item)
     match shape:
         case Fields(parts=(key, Fixed() | Scalar() | Vector() | Entries() as rest)):
             if isinstance(key, Fields) and Scalar(INT) not in key.parts:
@@ -132,6 +144,8 @@ def join_shapes(a: Shape | None, b: Shape) -> Shape:
     # `is_key=False` marks a number that is to stay out of the key by which an entry is identified. Keep that mark.
     if a is None or a == b or (isinstance(b, Scalar) and a == Scalar(b.sort, is_key=False)):
         return a or b
+    if isinstance(a, Scalar) and a.sort == INT and a.offset and b == Scalar(INT):  # so is the offset of a key
+        return a
     a, b = (infer_shape(s.value) if isinstance(s, Fixed) else s for s in (a, b))  # a number that is not fixed after all
     if Fixed(None) in (a, b):
         return _make_optional(b if a == Fixed(None) else a)

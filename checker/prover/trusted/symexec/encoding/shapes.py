@@ -9,15 +9,16 @@ its key. `arbitrary_value` builds the most general value of a shape from such fu
 that.
 """
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
 
 from precede.checker.support.job_caches import per_job
+from precede.models import Message
 from ...smt import terms as smt
-from ...smt.terms import BOOL, PROCESS, Symbol, Term
+from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term
 from .. import values as sym
 from ..errors import Unsupported
 from ..introspection.classes import field_names
@@ -44,7 +45,7 @@ class Scalar:
     """The shape of a Boolean, an integer, a group, or the number of a process plus `offset`.
 
     `sort` is the SMT sort. A number such as `sender - 1` is stored as a term of the sort PROCESS with the offset -1, so
-    that the formulas still know which process it denotes.
+    that the formulas still know which process it denotes. An integer has an offset only as the key of a sender's queue.
     """
 
     sort: str
@@ -56,7 +57,7 @@ class Scalar:
         """Return the symbolic Python value that a term of this sort stands for."""
         if self.sort == smt.GROUP:
             return sym.group_members(term)
-        return smt.plus(smt.RANK(term), self.offset) if self.sort == PROCESS else term
+        return smt.plus(smt.RANK(term) if self.sort == PROCESS else term, self.offset) if self.sort != BOOL else term
 
 
 @dataclass(frozen=True)
@@ -116,6 +117,23 @@ class Entries:
         """Whether the collection is a tuple, a list or a deque."""
         return self.kind in (QUEUE, SORTED, AnyOrder)
 
+    @property
+    def is_sender_queue(self) -> bool:
+        """Whether it is one sender's queue, in which a number identifies an entry (see `sender_queues`)."""
+        parts = walk_shapes(self.item) if [key.sort for key in self.keys().values()] == [INT] else ()
+        return any(isinstance(x, Fields) and x.kind is Message and x.parts[0] == _STORED_PROCESS for x in parts)
+
+    @property
+    def sender_queue(self) -> Entries | None:
+        """For a dict with a queue for each sender, the shape of a queue."""
+        queue = self.item.parts[1] if self.kind is dict and isinstance(self.item, Fields) else None
+        return queue if isinstance(queue, Entries) and queue.is_sender_queue else None
+
+    @property
+    def has_all_keys(self) -> bool:
+        """Whether it is a defaultdict of such queues. It is encoded with a queue for every process, empty or not."""
+        return isinstance(self.variant, sym.Default) and self.variant.kind is defaultdict and bool(self.sender_queue)
+
     def keys(self) -> dict[IndexPath, Scalar]:
         """Return the scalars that identify an entry, by their index paths in it.
 
@@ -137,6 +155,12 @@ class AnyOrder(tuple[Any, ...]):
 
 
 Shape = Fixed | Scalar | Fields | Vector | Entries
+_STORED_PROCESS = Scalar(PROCESS, is_key=False)
+
+
+def has_message(shape: Shape) -> bool:
+    """Return whether the shape is a Message, or a struct that has one outside its collections."""
+    return isinstance(shape, Fields) and (shape.kind is Message or any(map(has_message, shape.parts)))
 
 
 def has_optional(shape: Shape | None) -> bool:
@@ -262,8 +286,13 @@ def _arbitrary_entries(shape: Entries, path: str, at: tuple[Term, ...]) -> Value
     bound = tuple(smt.fresh(key.sort) for key in shape.keys().values())
     item = with_key_parts(arbitrary_value(shape.item, path + ENTRY, (*at, *bound)), key_values(shape, bound))
     branch = Branch(bound, apply_symbol(path, (*at, *bound), BOOL), item)
+    if shape.sender_queue:  # a queue with an entry is in the dict, which spares the invariant that statement
+        has_key = smt.TRUE if shape.has_all_keys else smt.or_(branch.test, sym.to_bool(sym.value_of(item)))
+        branch = branch._replace(test=has_key)
     if not has_order(shape):
         return sym.with_default(SymCollection(kind, (branch,), distinct=True), default)
+    if shape.is_sender_queue:
+        return SymCollection(kind, (branch._replace(ahead=sym.BY_NUMBER),), ordered=True)
     # The predicate `ahead` has no arguments for an enclosing collection, so a queue must not be nested in one.
     if at:
         raise Unsupported(f"a {kind.__name__} of varying length is kept in a collection")

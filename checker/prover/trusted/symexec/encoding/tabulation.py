@@ -192,12 +192,18 @@ class ValueReader:
             if shape.is_sequence:
                 return ()
             return FrozenDict() if shape.kind is dict else frozenset()
+        if shape.has_all_keys:
+            return FrozenDict(
+                self._read_entry(shape, path + ENTRY, at, (p,)) for p in self.interpretation.domains[PROCESS]
+            )
         axes, has_key = self._by_name[path]
         known = self.interpretation.variables | dict(zip(axes, at, strict=False))
         # Enumerate candidates for the keys from the definition of the predicate, and keep those for which it holds.
         keys = compile_enumerator(axes[len(at) :], has_key)(self.interpretation, known)
         present = (key for key in keys if self._evaluate(path, at + key))
         entries = {key: self._read_entry(shape, path + ENTRY, at, key) for key in present}
+        if shape.kind is QUEUE and shape.is_sender_queue:
+            return tuple(entries[key] for key in sorted(entries))
         if shape.kind is QUEUE:
             return self._in_queue_order(entries, order_symbol(shape, path).name)
         if shape.kind is SORTED:

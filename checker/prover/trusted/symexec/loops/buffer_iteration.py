@@ -25,7 +25,7 @@ from ..evaluator import Proceed, Raised
 from ..operations.sorting import sort_keys
 from ..state import Obligation, temporarily
 from ..values import Value
-from .inner_loops import InnerLoops, are_entries
+from .inner_loops import InnerLoops
 from .loop_variables import Parts, split_like
 from .paths import ExecutionPath
 
@@ -40,7 +40,7 @@ class BufferIteration(ExecutionPath):
     def __init__(
         self, outer: ExecutionPath, body: Sequence[ast.stmt], lasting: Collection[str], decisions: list[bool]
     ) -> None:
-        self.inner_loops = InnerLoops(self, outer.evaluator, body, lasting)
+        self.inner_loops = InnerLoops(self, outer, body, lasting)
         super().__init__(outer.protocol, outer.evaluator.location, decisions, extend=lambda _: [self.inner_loops])
         # The iteration goes on with the variables and the objects of the method in which its loop stands.
         self.evaluator.scope, self.evaluator.heap = outer.evaluator.scope, outer.evaluator.heap
@@ -108,7 +108,7 @@ class BufferIteration(ExecutionPath):
 
     def on_head(self, proceed: Proceed[Value], items: Value, alone: bool = False) -> Value:
         """Evaluate `items[0]`: the first entry of a queue, or else any entry. `alone` is set for `(x,) = items`."""
-        if alone or self.evaluator.is_in_loop or not are_entries(items):
+        if alone or self.evaluator.is_in_loop or not self.inner_loops.are_entries(items):
             return proceed(items, alone)
         if items.ordered:
             with suppress(Unsupported):
@@ -124,7 +124,7 @@ class BufferIteration(ExecutionPath):
 
     def on_best_item(self, proceed: Proceed[Value], op: str, items: Value, key: Value) -> Value:
         """Evaluate `min` or `max`. Any entry may be the best one; the key only has to raise no error."""
-        if self.evaluator.is_in_loop or not are_entries(items):
+        if self.evaluator.is_in_loop or not self.inner_loops.are_entries(items):
             return proceed(op, items, key)
         sort_keys(self.evaluator, items, key)
         return self._choose_any(items)
@@ -139,7 +139,9 @@ class BufferIteration(ExecutionPath):
     ) -> Value:
         """Evaluate `value.name(*args, **keywords)`. `entries.pop()` takes an arbitrary entry."""
         is_pop = name == "pop" and args in ([], [smt.ZERO]) and not keywords
-        pops_entry = is_pop and not self.evaluator.is_in_loop and sym.is_a(value, list) and are_entries(value)
+        pops_entry = (
+            is_pop and not self.evaluator.is_in_loop and sym.is_a(value, list) and self.inner_loops.are_entries(value)
+        )
         # `pop(0)` of a queue is left to the evaluator, which takes the true first entry.
         if pops_entry and not (args and value.ordered):
             proceed(value, "remove", [entry := self._choose_any(value)], {})

@@ -30,6 +30,7 @@ from functools import partial
 
 from precede.models import Model
 from ...smt import terms as smt
+from ..encoding.sender_queues import key_by_sender
 from ..errors import locate_errors
 from ..translation import methods
 from ..translation.handlers import SINGLE_COPIES, Handler, SymbolicProtocol, Traffic
@@ -78,6 +79,7 @@ def _translate_paths(
 
     # Identify buffer entries by their messages, so that an iteration can update the other numbers in an entry.
     protocol.state = loop_variables.key_by_messages(protocol.state)
+    protocol.state = key_by_sender(protocol.state, protocol.traffic.in_order, protocol.traffic.key_offset)
     paths, handlers = list(explore_paths(follow)), [(handler, shared)]
     shape_before = protocol.state
     widen_shapes(protocol, [move for path in paths for move in path.moves])

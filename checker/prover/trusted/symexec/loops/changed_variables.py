@@ -157,6 +157,8 @@ class Carried:
         # value, and not by its own heap variables.
         contents = Sharing().widen(values, given=smt.FALSE)  # FALSE skips the test for aliases
         self.inside = [name for name in evaluator.heap.heap_vars_in(variables) if contents.covers(sites[name])]
+        # A view such as `d.values()` changes only by becoming unreadable.
+        self.inside += [name for name in values if name in sites and sites[name].is_view and name not in self.inside]
         self.values: Variables = {name: x for name, x in values.items() if name not in self.inside}
         self.names = list(dict.fromkeys([*rebound_names(evaluator, node), *self.values]))
         self.sharing = Sharing().widen(self.values, evaluator.path, overlaps=False)

@@ -6,11 +6,15 @@
 
 Handling one arbitrary `p` counts as a whole iteration of the buffer loop. That is sound if it leaves the other entries
 of `ready` as they are, and if the code around the inner loop could as well run once for each entry.
+
+A loop over the senders, each of which has a queue, is executed in the same way. Its body may have one more loop, over
+that queue (see `nested_loops`).
 """
 
 import ast
 from collections.abc import Collection, Sequence
 from contextlib import suppress
+from copy import copy
 from typing import NamedTuple
 
 from ...smt import terms as smt
@@ -18,20 +22,25 @@ from ...smt.solver import is_valid
 from ...smt.terms import Term
 from .. import values as sym
 from ..checkpoints import Checkpoint
+from ..encoding.sender_queues import find_flat_buffers
 from ..encoding.shapes import ENTRY
 from ..errors import Unsupported
-from ..evaluator import Evaluator, Extension, Flow, Proceed
-from ..introspection.names import assigned_names, mentioned_names
+from ..evaluator import Extension, Flow, Proceed
+from ..introspection.names import assigned_names, mentioned_names, walk_scope
+from ..operations.dicts import assume_keys_read
 from ..operations.iteration import iterate
+from ..rewriting.while_rewriting import normalise_loops
+from ..state import temporarily
 from ..syntax.control_flow import execute_iteration, join_jumps
 from ..translation.model_interface import STATE
 from ..values import Branch, SymCollection, SymTuple, Value
 from ..values.heap import LOST, Write
 from ..values.scopes import OneShotIterator, Scope
-from ..values.sites import heap_vars_of
+from ..values.sites import Site, find_sites, heap_vars_of, map_parts
 from .changed_variables import has_exit, order_errors, rebound_names
 from .loop_sources import CHANGES_SOURCE
-from .paths import ExecutionPath
+from .nested_loops import NestedLoop
+from .paths import ExecutionPath, Loop
 
 
 class _Watch(NamedTuple):
@@ -40,6 +49,11 @@ class _Watch(NamedTuple):
     scope: Scope
     names: set[str]
     conditions: list[Term]
+    start: Checkpoint
+
+    def find_effect(self) -> Term:
+        """Return the condition that the body has so far assigned one of them, or changed an older object."""
+        return smt.or_(*self.conditions, *(write.path for write in self.start.writes_to_older_objects()))
 
 
 class _Effect(NamedTuple):
@@ -59,20 +73,38 @@ class InnerLoops(Extension):
     """
 
     def __init__(
-        self, iteration: ExecutionPath, outer: Evaluator, body: Sequence[ast.stmt], lasting: Collection[str]
+        self, iteration: ExecutionPath, outer: ExecutionPath, body: Sequence[ast.stmt], lasting: Collection[str]
     ) -> None:
         self.iteration, self.body, self.lasting = iteration, body, lasting
-        self._outer_scope = outer.scope
-        self.scopes = [outer.scope]
+        self._outer_scope = outer.evaluator.scope
+        self.scopes = [outer.evaluator.scope]
         """The scope of the function with the buffer loop, and that of each inner loop over entries."""
         self.repeated_entries: Branch | None = None
         """The entries of an inner loop that may handle more than one of them."""
         self._repeated_writes = range(0)
         """The positions in `heap.writes` of the changes that this loop makes."""
-        self._first_site, self._first_write = outer.heap.next_serial, len(outer.heap.writes)
+        self._first_site, self._first_write = outer.evaluator.heap.next_serial, len(outer.evaluator.heap.writes)
         """The numbers of sites and of logged changes when the iteration begins."""
         self._watch: _Watch | None = None
         """Set while `_find_effect` runs."""
+        self._queue_paths = [path for path, _ in find_flat_buffers(outer.protocol.state, STATE)]
+        """The names of the predicates "the queue of this sender has an entry with this number"."""
+        self._senders: tuple[ast.For, Scope, set[str]] | None = None
+        """Set in the body of a loop over the senders: that loop, its scope, and the variables that outlive it."""
+        self._nested: NestedLoop | None = None
+        """The loop over a queue in that body, once it has been met."""
+        self.repeats_while = False
+        """Whether this iteration is one of a nested `while` that may go on. The buffer loop must then go on too."""
+
+    def are_entries(self, items: Value) -> bool:
+        """Return whether these are objects or tuples from a collection of the state, or come from a sender's queue."""
+        for branch in items.branches if isinstance(items, SymCollection) else ():
+            # The test then mentions a membership predicate of the state, such as "state.buffer".
+            names = {symbol.name for symbol in branch.test.symbols} if branch.bound else set()
+            is_stored = any(name.startswith(STATE) and ENTRY not in name for name in names)
+            if (is_stored and isinstance(branch.item, SymTuple)) or not names.isdisjoint(self._queue_paths):
+                return True
+        return False
 
     def require_no_change_around(self) -> None:
         """Raise Unsupported if the code around a repeated inner loop has changed an object from before the iteration.
@@ -87,6 +119,8 @@ class InnerLoops(Extension):
 
     def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
         """Execute one statement. An inner loop over entries takes an arbitrary entry."""
+        if isinstance(node, Loop) and (flow := self._execute_nested_loop(node)):
+            return flow
         if self._watch:
             self._note_assignment(self._watch, node)
         if not isinstance(node, ast.For):
@@ -94,13 +128,72 @@ class InnerLoops(Extension):
         if self.iteration.is_certain:  # this code runs exactly once on the path, which may therefore fork here
             with self.evaluator.read_only("in the head of a loop"):
                 items: Value = None if self._reads_iterator(node) else self.evaluator.evaluate(node.iter)
+            if self._goes_through_queues(node, items):
+                return self._execute_sender_loop(node)
             # A loop without an exit that changes only one thing is left to the evaluator, which summarises it.
-            is_over_entries = are_entries(items) and len(items.branches) == 1
+            is_over_entries = self.are_entries(items) and len(items.branches) == 1
             if is_over_entries and (has_exit(node) or self._has_several_effects(node, items)):
-                return self._execute_inner_loop(node, items)
+                return self._execute_inner_loop(node, items, iterate(self.evaluator, items))
         if _is_rewritten_search(node) and any(sym.branches(self.evaluator.evaluate(node.iter))):
             raise Unsupported("the loop searches a queue that the state does not hold")
         return proceed(node)
+
+    def _goes_through_queues(self, node: ast.For, items: Value) -> bool:
+        """Return whether this is a loop over the senders that changes their queues, or reads them and has an exit."""
+        items = items.items if isinstance(items, OneShotIterator) else items  # as from `enumerate`
+        if self._senders or not self._queue_paths or not isinstance(items, SymCollection):
+            return False
+        if [[x.sort for x in b.bound] for b in items.branches] != [[smt.PROCESS]]:
+            return False
+        heap, before = self.evaluator.heap, Checkpoint(self.evaluator)
+        first_read, (entry,) = len(heap.reads), sym.branches(iterate(self.evaluator, items))
+        # A refused trial would leave the restrictions of its loops in force.
+        unrestricted = temporarily(heap, write_only=set(heap.write_only), hidden=heap.hidden, freeze=heap.freeze)
+        with unrestricted, suppress(Unsupported), self.evaluator.assuming(entry.test, entry.bound):
+            execute_iteration(self.evaluator, node, entry.item)
+        has_loop = any(isinstance(part, Loop) for part in walk_scope(node.body))
+        used = [heap.sites[write.heap_var] for write in before.later_writes()]
+        if has_loop or has_exit(node):
+            used += [*find_sites(items), *heap.reads[first_read:]]
+        before.undo()
+        # A `while` is refused in this trial, before it reads anything.
+        return any(map(self._is_queue, used)) or any(isinstance(part, ast.While) for part in walk_scope(node.body))
+
+    def _is_queue(self, site: Site) -> bool:
+        """Return whether the objects of this site are the queues of the senders, from before this iteration."""
+        is_stored = bool(site.indexes) and site.serial < self._first_site
+        return is_stored and not site.struct and any(map(sym.is_message_queue, site.initial.values()))
+
+    def _execute_sender_loop(self, node: ast.For) -> Flow:
+        """Execute a loop over the senders as an inner loop, whose body may have a `NestedLoop`."""
+        scope, node = self.evaluator.scope, copy(node)
+        node.body = normalise_loops(node.body, scope)
+        items = self.evaluator.evaluate(node.iter)  # anew, since the trial has spent an iterator
+        senders = iterate(self.evaluator, items)
+        in_body = temporarily(self, _senders=(node, scope, self._find_watched(node)), _nested=None)
+        with in_body, self.evaluator.iterating(items):
+            return self._execute_inner_loop(node, items, senders)
+
+    def _execute_nested_loop(self, node: Loop) -> Flow | None:
+        """Execute a loop over one queue, directly in the body of a loop over the senders. Return None for any other."""
+        if not self._senders or node.orelse or self.evaluator.loop_depth != (1 if self._watch else 0):
+            return None
+        outer, scope, watched = self._senders
+        if self.evaluator.scope is not scope or (self._nested and self._nested.node is not node):
+            return None
+        items = None
+        if isinstance(node, ast.For):
+            with self.evaluator.read_only("in the head of a loop"):
+                items = None if self._reads_iterator(node) else self.evaluator.evaluate(node.iter)
+            if not isinstance(items, SymCollection) or len(items.branches) != 1 or _is_rewritten_search(node):
+                return None
+            if [x.sort for x in items.branches[0].bound] != [smt.INT] or not self.are_entries(items):
+                return None
+            items = sym.with_origins(iterate(self.evaluator, items), items.origins)
+        if not self._watch:
+            return self._nested.execute(items)[0] if self._nested else None
+        self._nested = self._nested or NestedLoop(self.evaluator, outer, node, watched)
+        return self._nested.try_out(items, self._watch.find_effect)
 
     def _note_assignment(self, watch: _Watch, node: ast.stmt) -> None:
         """If this statement of the inner loop assigns a watched variable, record under which condition it runs."""
@@ -133,7 +226,12 @@ class InnerLoops(Extension):
         assigned = [name for name in rebound_names(self.evaluator, node) if name in self.lasting]
         return len({write.heap_var for write in writes}) + len(assigned) > 1
 
-    def _execute_inner_loop(self, node: ast.For, items: SymCollection) -> Flow:
+    def _find_watched(self, node: ast.For) -> set[str]:
+        """Return the variables that had a value before the loop, and that its body assigns. That is an effect."""
+        live = {name for name, value in self.evaluator.scope.variables.items() if not isinstance(value, Unsupported)}
+        return live.intersection(rebound_names(self.evaluator, node)).difference(assigned_names([node.target]))
+
+    def _execute_inner_loop(self, node: ast.For, source: SymCollection, items: SymCollection) -> Flow:
         """Execute an inner loop for one arbitrary entry that has an effect, or for none if no entry has one.
 
             for p in buffer:        path 1: no entry is ready, and the loop does nothing
@@ -143,13 +241,10 @@ class InnerLoops(Extension):
 
         An iteration has an *outer effect* if it changes an object or a variable from before the loop, or leaves the
         loop. The other iterations can be left out. Without the `break`, the loop may handle several entries. Each then
-        becomes a step of its own, subject to `_require_independence`.
+        becomes a step of its own, subject to `_require_independence`. `items` are what iterating the `source` yields.
         """
-        (entry,) = sym.branches(iterate(self.evaluator, items))
-        scope, targets = self.evaluator.scope, assigned_names([node.target])
-        # Assigning a variable that had a value before the loop counts as an effect. The others are temporary.
-        live = {name for name, value in scope.variables.items() if not isinstance(value, Unsupported)}
-        watched = live.intersection(rebound_names(self.evaluator, node)).difference(targets)
+        (entry,) = sym.branches(items)
+        scope, watched = self.evaluator.scope, self._find_watched(node)
         first_write = len(self.evaluator.heap.writes)
         unwatched = [name for name in rebound_names(self.evaluator, node) if name not in watched]
         temporary = order_errors(self.evaluator, unwatched)
@@ -157,14 +252,15 @@ class InnerLoops(Extension):
 
         # Find out on trial which entries have an effect, and fork on whether there is one.
         effect = self._find_effect(node, entry, watched)
-        any_effect = smt.exists(entry.bound, smt.and_(entry.test, effect.happens))
+        nested = self._nested if self._senders and self._senders[0] is node else None
+        any_effect = smt.exists(entry.bound + (nested.bound if nested else ()), smt.and_(entry.test, effect.happens))
         if not self.iteration.fork(any_effect):
             return self.evaluator.execute_block(node.orelse)
         # "Some entry has an effect" is replaced below by "this entry has one".
         self.iteration.guard = smt.without_conjunct(self.iteration.guard, any_effect)
         # If the inner loop may go on after an effect, each further entry is handled by another iteration.
         if repeats := not is_valid(smt.not_(smt.and_(effect.happens, effect.goes_on))):
-            self._prepare_repetition(node, items, entry, watched, effect.writes)
+            self._prepare_repetition(node, source, entry, watched, effect.writes)
 
         # Now really execute the body, for an entry that has an effect. An `if` in it forks the path.
         self.iteration.guard = smt.and_(self.iteration.guard, entry.test, effect.happens)
@@ -192,12 +288,35 @@ class InnerLoops(Extension):
         if _is_rewritten_search(node):
             raise Unsupported("skipping an entry changes something, and the search does not start again")
         self._require_independence(node, items, {write.heap_var for write in writes if not self._is_lost_view(write)})
-        self.repeated_entries = entry._replace(test=smt.and_(self.iteration.guard, entry.test))
+        entries = self._list_repeated_senders(entry, writes) if self._senders else entry
+        self.repeated_entries = entries._replace(test=smt.and_(self.iteration.guard, entries.test))
         # Python computes the outer loop's local variables once for all entries, but each step computes them anew. So
         # the inner body must not read them: they become unreadable, and a second trial raises if it does.
         local = [name for name in rebound_names(self.evaluator, *self.body) if name not in self.lasting]
         self.evaluator.scope.variables |= order_errors(self.evaluator, local)
         self._find_effect(node, entry, watched)
+
+    def _list_repeated_senders(self, sender: Branch, writes: list[Write]) -> Branch:
+        """Return the iterations of a loop over the senders and of its nested loop, with the values that each reads.
+
+        Python and the steps both see the present contents of a queue. So it only has to stay the same object, which it
+        does if the loop changes nothing that holds the queues.
+        """
+        memory = self.evaluator.memory
+        if any(self._is_queue(site) for write in writes for site in find_sites(memory.get(write.heap_var))):
+            raise Unsupported("the loop over the senders replaces or deletes a queue")
+        inner = self._nested and self._nested.entries
+        if self._nested and inner:
+            self.repeats_while = isinstance(self._nested.node, ast.While)
+            sender = Branch(sender.bound + inner.bound, inner.test, sym.tuple_of(sender.item, inner.item))
+
+        def by_identity(value: Value, *_: object) -> Value:
+            match sym.origins_of(value):
+                case [sym.Origin(smt.TRUE, site, tuple(indexes))] if site and self._is_queue(site):
+                    return sym.tuple_of(*indexes)
+            return map_parts(value, by_identity)
+
+        return Branch(sender.bound, assume_keys_read(sender.test), by_identity(sender.item))
 
     def _is_lost_view(self, write: Write) -> bool:
         """Return whether a change has only made a view unreadable, such as `d.items()`, that this iteration made."""
@@ -210,16 +329,14 @@ class InnerLoops(Extension):
     def _find_effect(self, node: ast.For, entry: Branch, watched: set[str]) -> _Effect:
         """Execute the body of an inner loop on trial, for an arbitrary entry, and restore the variables."""
         before = Checkpoint(self.evaluator)
-        self._watch = watch = _Watch(self.evaluator.scope, watched, conditions=[])
+        self._watch = watch = _Watch(self.evaluator.scope, watched, conditions=[], start=before)
         with self.evaluator.assuming(entry.test, entry.bound):
             flow = execute_iteration(self.evaluator, node, entry.item)
         self._watch = None
         before.restore_variables()
-        writes = before.writes_to_older_objects()
-        changes_object = [one.path for one in writes]
         leaves_loop = [smt.and_(entry.test, one.test) for one in flow.exits]
-        happens = smt.or_(*watch.conditions, *changes_object, *leaves_loop)
-        return _Effect(happens, goes_on=flow.falls_through, writes=writes)
+        happens = smt.or_(watch.find_effect(), *leaves_loop)
+        return _Effect(happens, goes_on=flow.falls_through, writes=before.writes_to_older_objects())
 
     def _require_independence(self, node: ast.For, items: SymCollection, written: set[str]) -> None:
         """Raise Unsupported unless the rest of the outer loop could run between any two iterations of the inner one.
@@ -246,12 +363,3 @@ def _is_rewritten_search(loop: ast.For) -> bool:
     That rewriting is exact only if passing over an entry has no effect, which `_execute_inner_loop` must check.
     """
     return getattr(loop, "is_search", False)
-
-
-def are_entries(items: Value) -> bool:
-    """Return whether these are objects or tuples (SymTuples) that come from a collection of the state."""
-    branches = items.branches if isinstance(items, SymCollection) else ()
-    tests = [branch.test for branch in branches if branch.bound and isinstance(branch.item, SymTuple)]
-    # Their test then mentions a membership predicate of the state, such as "state.buffer".
-    names = (symbol.name for test in tests for symbol in test.symbols)
-    return any(name.startswith(STATE) and ENTRY not in name for name in names)

@@ -22,6 +22,7 @@ from ...smt.solver import is_valid
 from .. import values as sym
 from ..encoding import shapes
 from ..encoding.cells import ignore_obligation, to_cells
+from ..encoding.sender_queues import key_by_sender
 from ..encoding.shape_inference import infer_shape, infer_state_shape, join_shapes
 from ..errors import Unsupported
 from ..operations.iteration import iterate
@@ -179,5 +180,5 @@ def has_same_contents(field: Value, value: Value) -> bool:
     value, shape = recast(value, field), infer_state_shape(field)
     if infer_state_shape(value) != shape:
         return False
-    first, second = (to_cells(shape, one, VARIABLE_PREFIX, ignore_obligation) for one in (field, value))
+    first, second = (to_cells(key_by_sender(shape), one, VARIABLE_PREFIX, ignore_obligation) for one in (field, value))
     return all(is_valid(smt.implies(a.present, smt.eq(a.value, b.value))) for a, b in zip(first, second, strict=True))

@@ -12,7 +12,9 @@ from ...smt import terms as smt
 from ...smt.terms import Symbol
 from .. import values as sym
 from ..encoding import shapes
-from ..encoding.shape_inference import infer_shape
+from ..encoding.sender_queues import key_by_sender
+from ..encoding.shape_inference import infer_shape, infer_state_shape
+from ..encoding.shapes import has_message
 from ..errors import Unsupported
 from ..values import SymCollection, SymTuple, Value
 
@@ -95,7 +97,7 @@ def variable_shape(value: Value) -> shapes.Shape:
     """Return the shape of a loop variable. A sequence counts as a queue, or as a set if its order is unknown."""
     if sym.is_a(value, *sym.SEQUENCES) and isinstance(value, SymCollection) and not (value.vector or value.padded):
         value = replace(value, kind=tuple if value.ordered else set, ascending=False)
-    return infer_shape(value)
+    return key_by_sender(infer_state_shape(value)) if sym.holds_queues(value) else infer_shape(value)
 
 
 def arbitrary_like(prototype: Value, name: str, shape: shapes.Shape | None = None) -> Value:
@@ -141,11 +143,6 @@ def key_by_messages(shape: shapes.Shape, beside_message: bool = False) -> shapes
     if beside_message and isinstance(shape, shapes.Scalar) and shape.sort in (smt.INT, smt.BOOL):
         return replace(shape, is_key=False)
     return shape
-
-
-def has_message(shape: shapes.Shape) -> bool:
-    """Return whether the shape is a Message, or a struct that has one outside its collections."""
-    return isinstance(shape, shapes.Fields) and (shape.kind is Message or any(map(has_message, shape.parts)))
 
 
 def free_variables(value: Value) -> list[smt.Term]:

@@ -154,14 +154,34 @@ def with_all_keys(evaluator: Evaluator, value: Value, is_kept: bool = False) -> 
     if not is_defaultdict(value) or not value.branches:
         return value
     extra = _arbitrary_keys(evaluator, value)
+    stored = value.branches
+    if sym.holds_queues(value):
+        # It may be encoded with a queue for every process, so an empty queue counts only if its key has been read.
+        def is_there(entry: Value) -> Term:
+            key, queue = entry.items
+            return smt.or_(sym.to_bool(queue), sym.contains(SymCollection(set, (extra,)), key))
+
+        stored = sym.filter_branches(value, is_there)
+        if is_valid(sym.contains(value, extra.item)):
+            return _note_listing(evaluator, value, sym.with_default(replace(value, branches=stored), value.default))
     # Reading never overwrites, so a stored key must not get the default as a second value.
     is_unstored = smt.and_(extra.test, smt.not_(sym.contains(value, extra.item)))
     default = as_constant(default_value(value.default)) if is_kept else missing_item(evaluator, value)
     defaults = Branch(extra.bound, is_unstored, sym.tuple_of(extra.item, default))
-    entries = SymCollection(dict, (*value.branches, defaults))
-    entries = sym.with_default(deduplicate(entries, evaluator.require), value.default)
-    # Remember the result under the identity of this dict and its aliases (its `ancestors`). If a loop now goes through
-    # the dict, `_item_or_default` requires that the body reads only these keys.
+    entries = SymCollection(dict, (*stored, defaults))
+    return _note_listing(evaluator, value, sym.with_default(deduplicate(entries, evaluator.require), value.default))
+
+
+def assume_keys_read(term: Term) -> Term:
+    """Return the term for the case that all keys of the defaultdicts have been read."""
+    return smt.expand(term, {symbol: smt.TRUE for symbol in term.symbols if symbol.name.startswith(UNKNOWN_KEYS)})
+
+
+def _note_listing(evaluator: Evaluator, value: SymCollection, entries: SymCollection) -> SymCollection:
+    """Remember the entries under the identity of this defaultdict and its aliases, and return them.
+
+    If a loop now goes through the dict, `_item_or_default` requires that the body reads only these keys.
+    """
     listings = evaluator.defaultdicts.listings
     for site in find_ancestors(value):
         others = [listing for listing in listings.get(site, []) if listing.origins != value.origins]

@@ -14,6 +14,7 @@ from collections import deque
 from typing import Any
 
 from ...smt import terms as smt
+from ...smt.solver import is_valid
 from .. import values as sym
 from ..errors import Unsupported
 from ..evaluator import Evaluator
@@ -143,6 +144,8 @@ def insert_default(evaluator: Evaluator, mapping: Value, key: Value, even_if_imm
 
     With `even_if_immutable`, this applies to any defaultdict.
     """
+    if sym.holds_queues(mapping) and is_defaultdict(mapping) and is_valid(sym.contains(mapping, key)):
+        return  # it has a queue for this key; `with_all_keys` covers whether Python has stored that yet
     if is_defaultdict(mapping) and (sym.is_mutable(value := default_value(mapping.default)) or even_if_immutable):
         contents = contents_after(evaluator, mapping, "setdefault", [key, evaluator.track(value)])
         set_contents(evaluator, mapping, contents, "setdefault")

@@ -121,6 +121,10 @@ class Traffic(NamedTuple):
     """Whether a message may go to one process in several packets, and be passed on by any step."""
     batches: bool = False
     """Whether `receive` also delivers messages from the control information. This implies `second_copies`."""
+    in_order: bool = False
+    """Whether each sender's messages arrive in the order of their numbers."""
+    key_offset: int = 0
+    """The key of a broadcast in its sender's dict, less its number: -1 if the keys count from 0."""
 
 
 SINGLE_COPIES = Traffic()

@@ -49,7 +49,7 @@ def translate_method(model: Model, handler: Handler, protocol: SymbolicProtocol,
 
 def create_evaluator(protocol: SymbolicProtocol, location: Location, *extensions: Extension) -> Evaluator:
     """Return an evaluator for one method of the protocol. Earlier extensions get each operation first."""
-    evaluator = Interpreter(protocol.translation, [*extensions, ModelMethod(protocol.load)], location)
+    evaluator = Interpreter(protocol.translation, [*extensions, ModelMethod(protocol)], location)
     evaluator.head_choices = HeadChoices((ME, SENDER, NUMBER, FROM))
     return evaluator
 
@@ -90,10 +90,10 @@ def execute_method(
 
 
 class ModelMethod(Extension):
-    """Adapts the evaluator to the methods of a protocol, given its `load`: "unicast", "multicast" or "broadcast"."""
+    """Adapts the evaluator to the methods of a protocol, given its `load` and its `traffic`."""
 
-    def __init__(self, load: str) -> None:
-        self.load = load
+    def __init__(self, protocol: SymbolicProtocol) -> None:
+        self.load, self.key_offset = protocol.load, protocol.traffic.key_offset
 
     def on_length(self, proceed: Proceed[Value], value: Value, /) -> Value:
         """Evaluate `len`. Under unicast, the new message has exactly one destination."""
@@ -114,6 +114,9 @@ class ModelMethod(Extension):
             sender, number = key.items
             self.evaluator.require(smt.eq(number, NUMBER), KEY_IS_NUMBER)
             key = SymTuple(key.kind, (sender, NUMBER))
+        elif self.load == "broadcast" and _is_row(owner) and _is_sequence_key(sym.tuple_of(RANK(SENDER), key), value):
+            self.evaluator.require(smt.eq(key, smt.plus(NUMBER, self.key_offset)), KEY_IS_NUMBER)
+            key = smt.plus(NUMBER, self.key_offset)
         proceed(owner, key, value)
 
     def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
@@ -183,6 +186,11 @@ def widen_shapes(protocol: SymbolicProtocol, moves: list[Move]) -> None:
                 raise Unsupported(f"the step transmits {sym.describe(packet)}")
     if shapes.has_queue(protocol.control) and not protocol.traffic.second_copies:
         raise Unsupported("a packet carries a tuple of varying length, and the model is not direct")
+
+
+def _is_row(value: Value) -> bool:
+    """Return whether the value may be the dict of the received message's sender, among those of all senders."""
+    return sym.is_a(value, dict) and any(origin.indexes == (SENDER,) for origin in sym.origins_of(value))
 
 
 def _is_sequence_key(key: Value, value: Value) -> bool:

@@ -17,6 +17,7 @@ from functools import partial
 
 from precede.models import Model
 from ...smt import terms as smt
+from ...smt.solver import is_valid
 from ...smt.terms import DEST, RANK
 from .. import values as sym
 from ..context import Translation
@@ -24,7 +25,7 @@ from ..encoding import shapes
 from ..encoding.cells import to_cells
 from ..errors import Unsupported, first_with_others, locate_errors, source_location
 from ..evaluator import Evaluator
-from ..operations.dicts import UNKNOWN_KEYS
+from ..operations.dicts import assume_keys_read
 from ..operations.sequences import process_with_number
 from ..values import Branch, Value
 from .bookkeeping import run_translation
@@ -88,8 +89,9 @@ def _encode_handler(evaluator: Evaluator, protocol: SymbolicProtocol, handler: H
     for move in handler.moves:
         with locate_errors(handler.location), evaluator.assuming(move.guard):
             # Reading a defaultdict adds keys, for which unknown predicates stand. No guard may depend on them.
-            if any(symbol.name.startswith(UNKNOWN_KEYS) for symbol in move.guard.symbols):
+            if (guard := assume_keys_read(move.guard)) is not move.guard and not is_valid(smt.eq(guard, move.guard)):
                 raise Unsupported("a test goes through the keys of a defaultdict, to which reading adds")
+            move.guard = guard
             move.cells = list(to_cells(protocol.state, move.state, STATE, evaluator.require))
             move.transmissions = [_build_transmission(evaluator, protocol, b) for b in sym.branches(move.packets)]
             move.deliveries = [_build_delivery(evaluator, branch) for branch in sym.branches(move.delivered)]

@@ -47,6 +47,7 @@ from .formulas import (
 )
 from .merging import merge, merge_cases
 from .representation import (
+    BY_NUMBER,
     FROZEN,
     ITERABLE_ONLY,
     LOGGER,
@@ -80,11 +81,13 @@ from .representation import (
     field_of,
     forget_indexes,
     group_members,
+    holds_queues,
     is_a,
     is_array,
     is_boolean,
     is_frozen_dict,
     is_integer,
+    is_message_queue,
     is_mutable,
     is_ordered,
     is_padded,

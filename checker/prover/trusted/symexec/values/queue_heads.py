@@ -103,6 +103,10 @@ class HeadChoices:
             return ()
         # A condition that mentions no variable of the branch does not affect which item is first.
         test = smt.and_(*(part for part in smt.conjuncts(test) if not part.free.keys().isdisjoint(bound)))
+        if ahead is sym.BY_NUMBER and len(bound) == 1:  # this head has a closed formula, for any sender
+            negated = smt.fresh(smt.INT)
+            is_entry = smt.exists(bound, smt.and_(test, smt.eq(negated, smt.arithmetic("-", smt.ZERO, *bound))))
+            return (smt.arithmetic("-", smt.ZERO, smt.greatest(negated, is_entry)),)
         chosen = smt.and_(test, is_least)
         # One choice serves the whole call, so the collection may not vary within it.
         reads_other_variable = chosen.free.keys() - {*bound, *self._inputs}

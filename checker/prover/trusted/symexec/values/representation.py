@@ -15,6 +15,7 @@ import numpy as np
 
 from precede.checker.core.code.declared_fields import is_frozen
 from precede.checker.core.code.provenance import find_module
+from precede.models import Message
 from precede.models.introspection import FROZEN_DICT
 from ...smt import terms as smt
 from ...smt.terms import BOOL, FALSE, MEMBER, PROCESS, TRUE, Term
@@ -32,6 +33,8 @@ SETS = (set, frozenset)
 SEQUENCES = (tuple, list, deque)
 VECTOR_KINDS = (tuple, list, np.ndarray)
 MUTABLE_COLLECTIONS = (list, set, dict, deque, np.ndarray)
+BY_NUMBER = smt.lt
+"""The `ahead` of one sender's queue, whose only variable is the number of a message (see `encoding.sender_queues`)."""
 
 
 class Origin(NamedTuple):
@@ -396,6 +399,23 @@ def group_members(group_term: Term, kind: Any = frozenset) -> SymCollection:
 def is_a(value: Value, *kinds: Any) -> bool:
     """Return whether the value is a collection of exactly one of these classes."""
     return isinstance(value, SymTuple | SymCollection) and value.kind in kinds
+
+
+def is_message_queue(value: Value) -> bool:
+    """Return whether the value is a list, deque or dict of varying size whose entries have a Message."""
+
+    def has_message(part: Value) -> bool:
+        return is_a(part, Message) or (isinstance(part, SymTuple) and any(map(has_message, part.items)))
+
+    is_collection = isinstance(value, SymCollection) and is_a(value, dict, *SEQUENCES)
+    return is_collection and not (value.vector or value.padded) and any(map(has_message, direct_parts(value)))
+
+
+def holds_queues(value: Value) -> bool:
+    """Return whether the value is a dict, or a sequence by process, of collections of messages."""
+    if isinstance(value, SymCollection) and value.kind is dict:
+        return any(is_message_queue(value_of(entry)) for entry in direct_parts(value))
+    return (is_vector(value) or is_padded(value)) and any(map(is_message_queue, direct_parts(value)))
 
 
 def describe(value: Value) -> str:

@@ -20,8 +20,8 @@ from ...smt import terms as smt
 from ...smt.solver import is_valid
 from ...smt.terms import BOOL, DEST, INT, PROCESS, Definitions, Symbol, Term
 from ...symexec.encoding.cells import Cell
-from ...symexec.encoding.shapes import Entries, Fields, Scalar, Shape
-from ...symexec.loops.loop_variables import has_message
+from ...symexec.encoding.sender_queues import find_flat_buffers
+from ...symexec.encoding.shapes import ENTRY, Entries, Fields, Scalar, Shape, has_message
 from ...symexec.translation.handlers import Move, SymbolicProtocol
 from ...symexec.translation.model_interface import CONTROL, ME, NUMBER, STATE
 from ..components import find_components
@@ -64,12 +64,14 @@ def _control_symbols(protocol: SymbolicProtocol) -> list[Symbol]:
 
 
 def find_collections(shape: Shape, path: str = STATE) -> Iterator[tuple[str, Entries]]:
-    """Yield the outermost sets and queues of a state, with their paths."""
-    if isinstance(shape, Entries) and shape.item is not None:
-        yield path, shape
+    """Yield the outermost sets and queues of a state, with their paths. The queues of all senders count as one."""
     if isinstance(shape, Fields):
         for name, part in shape.with_paths(path):
             yield from find_collections(part, name)
+    elif isinstance(shape, Entries) and shape.item is not None and not shape.sender_queue:
+        yield path, shape
+    else:
+        yield from find_flat_buffers(shape, path)
 
 
 def find_message_axis(shape: Entries) -> int | None:
@@ -115,12 +117,12 @@ def _candidate_definitions(protocol: SymbolicProtocol) -> Iterator[tuple[Symbol,
     collections = list(find_collections(protocol.state))
     if protocol.traffic.second_copies:  # packets may carry collections of messages too
         collections += find_collections(protocol.control, CONTROL)
+    components = [*find_components(protocol.state, STATE, STATE), *find_components(protocol.control, CONTROL, CONTROL)]
     for path, shape in collections:
         axis = find_id_axis(shape) if protocol.traffic.second_copies else find_buffer_axis(protocol, shape)
         if axis is not None:
-            _membership, *entry_fields = find_components(shape, path, path)
-            for component in entry_fields:
-                yield component.symbol, _entry_field_definitions(protocol, component.symbol, shape, axis)
+            for symbol in (one.symbol for one in components if one.symbol.name.startswith(path + ENTRY)):
+                yield symbol, _entry_field_definitions(protocol, symbol, shape, axis)
 
 
 def _entry_field_definitions(protocol: SymbolicProtocol, field: Symbol, collection: Entries, axis: int) -> list[Term]:
