@@ -51,22 +51,17 @@ class RemovalProver:
 
         tester = self._tester
         bounds = replace(tester.bounds, processes=3, sends=min(PROOF_SENDS, tester.bounds.sends))
-        problem = Problem(ModelCalls(loaded, bounds), bounds, self.goals)
+        problem = Problem(ModelCalls(loaded, bounds), bounds, self.goals, checks_senders=True)
         try:
-            outcome = prove_model(
-                problem, seeds=1, seconds=tester.seconds_left(), on_text=tester.show, keep_induction=True
-            )
+            outcome = prove_model(problem, seeds=1, seconds=tester.seconds_left(), on_text=tester.show)
         except ModelError as error:
             return convert_error(error, bounds)
         raise_if_interrupted(outcome.stopped)
         if outcome.verdict == Verdict.PROVED:
-            if outcome.induction and outcome.induction.is_send_always_enabled():
-                self._why_unproved[type(loaded.model)] = None
-                self._result.hypotheses = list(outcome.hypotheses)
-                # The code that removes the parts is generated, and has no file that the user could open.
-                self._result.uncompared = [(file, line) for file, line in outcome.uncompared if Path(file).is_file()]
-            else:
-                self._why_unproved[type(loaded.model)] = MAY_BLOCK
+            self._why_unproved[type(loaded.model)] = None
+            self._result.hypotheses = list(outcome.hypotheses)
+            # The code that removes the parts is generated, and has no file that the user could open.
+            self._result.uncompared = [(file, line) for file, line in outcome.uncompared if Path(file).is_file()]
             return None
         tester.seconds_left()  # raises if the time limit has ended the attempt
         if outcome.violated:
@@ -74,7 +69,8 @@ class RemovalProver:
             schedule = tuple(step.event for step in trace.steps) if trace else ()
             return Failure(name, explanation, trace.bounds if trace else bounds, schedule)
         refusal = outcome.outside and _describe_refusal(outcome.outside.what, outcome.outside.place)
-        self._why_unproved[type(loaded.model)] = refusal or outcome.stopped or "no inductive invariant was found"
+        reason = MAY_BLOCK if set(self.goals) <= set(outcome.proved) else "no inductive invariant was found"
+        self._why_unproved[type(loaded.model)] = refusal or outcome.stopped or reason
         return None
 
     def explain_missing_proof(self, loaded: LoadedModel) -> str | None:

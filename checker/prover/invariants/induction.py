@@ -13,7 +13,6 @@ from ..readable_script import render_terms
 from ..smtlib import Query
 from ..trusted.requirements import Requirements
 from ..trusted.smt import terms as smt
-from ..trusted.smt.solver import is_valid
 from ..trusted.smt.terms import Symbol
 from ..trusted.symexec.translation.algorithm import Action
 from ..trusted.symexec.translation.handlers import Handler, Move, SymbolicProtocol
@@ -57,13 +56,6 @@ class Induction:
         if isinstance(encoding, SymbolicProtocol):
             return [(handler, move) for handler in encoding.handlers for move in handler.moves]
         return [(action, action) for action in encoding.actions]
-
-    def is_send_always_enabled(self) -> bool:
-        """Return whether Z3 proves that `send` returns a step in every state, reachable or not."""
-        encoding = self.strategy.encoding
-        if isinstance(encoding, SymbolicProtocol):
-            return is_valid(encoding.handler("send").enabled)
-        return is_valid(encoding.send.guard)
 
     def export_query(self, condition: Condition, conjuncts: Sequence[Conjunct], verdict: str) -> Query:
         """Return a verification condition as a query that `--smt2` can write."""
