@@ -28,6 +28,7 @@ from precede.checker.prover.trusted.theories.base.axioms import CLOCK, COUNT_TO
 from precede.checker.prover.trusted.theories.network import axioms
 from precede.checker.prover.trusted.theories.network.conditions import NetworkConditions
 from precede.checker.prover.trusted.theories.network.redundant_fields import VARYING
+from precede.checker.prover.trusted.theories.network.send_conditions import update_counts
 from precede.models import Signal
 from tests.common.fixtures import provable_loops, provable_protocols
 
@@ -50,16 +51,19 @@ def transition_matches(conditions, transition, interpretation, tables_after):
     changes = {symbol: conditions.globalise(term) for symbol, term in conditions.steps[transition].items()}
     changed = [s for s in {*changes, *tables_after} if s not in conditions.redundant_fields and ".entry" not in s.name]
     changed = [s for s in changed if s not in (axioms.OLDER, axioms.AHEAD) or conditions.is_fifo]
-    # The counts of signals are no part of a transition. They are updated for each formula, and only under a proviso.
-    counts = {axioms.count_symbol(kind) for kind in range(len(conditions.protocol.signals))}
-    changed = [s for s in changed if s not in counts]
+    # The counts of signals are updated for each formula that reads them, and only under a proviso.
+    provisos = {}
+    for count in map(axioms.count_symbol, range(len(conditions.protocol.signals))):
+        update, proviso = update_counts(conditions.protocol, transition, count.at_axes())
+        changes[count], provisos[count] = conditions.globalise(update[count]), conditions.globalise(proviso)
     for choice in transition.handler.choices:
         next(bind_solutions(interpretation, choice.names, choice.formula))
     return any(
         all(
             interpretation.evaluate(changes.get(s, s(*s.axes)), dict(zip(s.axes, at, strict=True)))
             == tables_after.get(s, {}).get(at, 0)
-            for s in changed
+            for s in dict.fromkeys([*changed, *provisos])
+            if interpretation.evaluate(provisos.get(s, smt.TRUE))
             for at in product(*(interpretation.domains[sort] for sort in s.takes))
         )
         for _ in bind_solutions(
