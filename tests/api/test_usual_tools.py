@@ -60,7 +60,7 @@ def test_after_autoreload_the_prover_advises_a_restart_which_helps(jupyter, tmp_
     # Only a job before the edit lets precede see that %autoreload has applied all of it.
     check, edit = "first = precede.check(Clocks, sends=1, strict=False)", f"%%writefile base.py\n{RIGHT}"
     (refused,) = run_cells(jupyter, tmp_path, load, check, edit, "precede.prove(Clocks)")
-    assert "restart the kernel" in refused and "no remedy" not in refused
+    assert "restart the kernel" in refused and "rewrite this line" not in refused
     assert run_cells(jupyter, tmp_path, load, "precede.prove(Clocks).exit_code") == ["0"]
 
 

@@ -1,5 +1,6 @@
 """A model that is made for one number of processes is proved for that number, and its theorem serves for no other."""
 
+import re
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -46,6 +47,19 @@ def test_a_wrong_model_is_not_proved(name, verdict):
     found = attempt(name)
     assert (found.verdict, found.result.proved, found.json["format"]) == (verdict, [], "precede-theorem")
     assert found.trace is None or found.trace.bounds.processes == found.size
+
+
+SIZED_LATE = FILE.with_name("sized_late.py")
+
+
+@pytest.mark.sample(3)
+@pytest.mark.parametrize("name", re.findall(r"^class (\w+)\(Right\)", SIZED_LATE.read_text(), re.MULTILINE))
+def test_a_bug_far_beyond_every_search_is_not_proved_for_the_size(name):
+    assert prove(f"{SIZED_LATE}:{name}", sends=2, seeds=1).exit_code in (3, 150)
+
+
+def test_the_model_without_those_bugs_is_proved():
+    assert prove(f"{SIZED_LATE}:Right", sends=2, seeds=1).exit_code == 0
 
 
 @pytest.mark.samples

@@ -13,6 +13,7 @@ from precede.checker.prover.trusted.requirements import translate_user_property
 from precede.checker.prover.trusted.smt.terms import ONE, TRUE
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
+from precede.checker.prover.trusted.symexec.obstacles import REWRITINGS, suggest_rewriting
 from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.checker.prover.trusted.symexec.translation.prompt_protocol import translate_prompt
 from precede.checker.prover.trusted.symexec.translation.protocol import translate_protocol
@@ -21,6 +22,7 @@ from precede.checker.prover.trusted.symexec.values.heap import CONTENTS, Heap
 from tests.common.oracles.cpython_comparison import load
 
 ROWS = tomllib.loads((Path(__file__).parent.parent / "cases/prove/refusals.toml").read_text(encoding="utf-8"))
+REWRITTEN = tomllib.loads((Path(__file__).parent.parent / "cases/prove/rewritings.toml").read_text(encoding="utf-8"))
 MODEL = """\
 import collections, copy, dataclasses, functools, heapq, itertools, logging, operator, sys, typing
 import attrs, numpy as np
@@ -79,6 +81,21 @@ def test_the_code_is_refused_for_this_reason(row, monkeypatch):
     with pytest.raises(Unsupported) as raised:
         translate(row, monkeypatch)
     assert row["refused"] in [error.what for error in (raised.value, *raised.value.others)]
+    assert all(error.place for error in (raised.value, *raised.value.others))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("row", REWRITTEN.values(), ids=REWRITTEN)
+def test_the_code_is_translated_once_the_remedy_is_followed(row, monkeypatch):
+    with pytest.raises(Unsupported) as raised:
+        translate(row, monkeypatch)
+    suggest_rewriting(raised.value)
+    assert row["advice"] in raised.value.instead
+    translate(row | row["followed"], monkeypatch)
+
+
+def test_each_remedy_is_followed():
+    assert all(any(row["advice"] in remedy for row in REWRITTEN.values()) for remedy in REWRITINGS.values())
 
 
 def test_a_write_to_an_object_that_the_heap_does_not_track_is_not_ignored():

@@ -171,14 +171,16 @@ def test_a_model_that_relays_gets_a_reason_and_no_remedy():
     assert (obstacle["line"], obstacle["instead"]) == (51, NOT_COVERED) and "this call has extended" in obstacle["what"]
 
 
-def test_a_refusal_without_a_remedy_says_so_and_what_check_covers():
+def test_a_refusal_without_a_remedy_names_the_subset_and_what_check_covers():
     advice = refuse(f"{CASES}/rules/relay_queue.py")["instead"]
-    assert advice.startswith("no remedy is known") and advice.endswith("`precede check` covers all runs within a bound")
+    page, anchor = re.search(r"(docs/\S+)#([\w-]+)", advice).groups()
+    assert f"\n## {anchor.replace('-', ' ').capitalize()}\n" in (CASES.parents[2] / page).read_text(encoding="utf-8")
+    assert advice.endswith("`precede check` covers all runs within a bound")
 
 
 @pytest.mark.slow
 def test_a_loop_that_accumulates_is_not_told_to_mark_first():
-    assert refuse(f"{CASES}/piggyback.py")["instead"].startswith("no remedy is known")
+    assert refuse(f"{CASES}/piggyback.py")["instead"] == NOT_COVERED
 
 
 @pytest.mark.slow
@@ -227,9 +229,9 @@ def test_the_rule_of_a_loop_with_several_results_is_proved_once_each_has_its_tes
 
 @pytest.mark.slow
 def test_an_obstacle_in_a_loop_that_has_the_covered_form_gets_no_remedy(tmp_path):
-    source = (CASES / "ses_kept.py").read_text().replace("out.append(ready", "print(0.5 * len(time)); out.append(ready")
-    (tmp_path / "halves.py").write_text(source)
-    assert refuse(f"{tmp_path}/halves.py:SesKept")["instead"] == NOT_COVERED
+    source = (CASES / "ses_kept.py").read_text().replace("out.append(ready", "print(hash(len(time))); out.append(ready")
+    (tmp_path / "hashed.py").write_text(source)
+    assert refuse(f"{tmp_path}/hashed.py:SesKept")["instead"] == NOT_COVERED
 
 
 def translate(name):

@@ -20,6 +20,7 @@ from precede.checker.prover.invariants.rule import driver
 from precede.checker.prover.invariants.rule.buffer_search import observe_runs
 from precede.checker.prover.invariants.rule.result import Difference, RuleResult
 from precede.checker.prover.invariants.rule.wrapping import build_rule, with_model
+from precede.checker.prover.trusted.symexec.errors import NOT_COVERED
 from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.checker.prover.trusted.symexec.translation.handlers import Traffic
 from precede.checker.prover.trusted.symexec.translation.waiting import IS_KEPT, LEAVES_UNCHANGED
@@ -70,7 +71,7 @@ def test_the_rule_of_a_textbook_model_is_proved_and_the_model_is_not(name):
     assert f"the code for {rule['buffer']} is not proved, and agrees with the rule in all runs of 3 processes" in text
     assert "the invariant of the rule" in text and "direct = True" not in text and text.count("--verbose") == 1
     result.result.verbose = True
-    assert str(result.result).count("direct = True") == 1 and "known for the model as it is" not in str(result.result)
+    assert str(result.result).count("direct = True") == 1 and "as it is written" not in str(result.result)
 
 
 @pytest.mark.slow
@@ -218,7 +219,7 @@ def test_a_rule_gets_only_what_its_waiting_allows_and_the_reason_is_about_the_us
 @pytest.mark.slow
 def test_deliveries_that_are_cut_from_a_history_get_the_advice_that_outbox_follows():
     result = prove(f"{CASES}/history_slice.py", sends=2, seeds=1)
-    assert "let state.history have only the deliveries of one call" in str(result) and "no remedy" not in str(result)
+    assert "let state.history have only the deliveries of one call" in str(result) and NOT_COVERED not in str(result)
 
 
 @pytest.mark.slow
@@ -229,7 +230,7 @@ def test_a_proved_rule_with_which_the_buffer_agrees_passes_the_gate(name, capsys
     assert run(["prove", f"{CASES}/{name}", "--sends=2", "--seeds=1", "--rule"]) == 0
     text = capsys.readouterr().out
     assert ("the delivery rule is proved" in text) != ("Outbox" in name)  # whose whole model is proved
-    assert "no remedy" not in text and "direct = True" not in text
+    assert NOT_COVERED not in text and "direct = True" not in text
 
 
 def test_nothing_less_passes_the_gate():

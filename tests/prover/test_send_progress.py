@@ -60,6 +60,11 @@ def test_send_progress_covers_exactly_the_sends_that_the_class_declares():
     assert attempt("OneTooFew").result.proved == DEFAULTS[:-1]
 
 
+def test_a_relay_that_delivers_twice_late_is_not_proved():
+    found = prove(str(FILE.with_name("flood_twice.py")), sends=2, seeds=1)
+    assert found.exit_code == 3 and "Integrity" not in found.result.proved
+
+
 def test_send_progress_can_be_asked_for_alone():
     assert attempt("FullLate", property="SendProgress").result.verdicts == {
         "CausalOrder": "proved",

@@ -58,7 +58,7 @@ class Remedy:
         if self.statement:
             yield f"  {self.statement.where}: {self.statement.code}"
         if self.is_limit and self.kind == "rewrite" and not self.direct_model:
-            yield f"  no remedy is known for the model as it is; {CHECK_COVERS}"
+            yield f"  no proof covers this kind of algorithm as it is written; {CHECK_COVERS}"
         if self.command:
             yield f"  {self.command}"
         if self.code:

@@ -31,8 +31,8 @@ def explain_outcome(outcome: Outcome, hints: Sequence[UserProperty], flags: Sequ
             _add_formulas(outcome, induction)
         # The analysis of a failure cannot describe the counters of a proof with self-addressed messages.
         can_explain = outcome.question.bounds.self_addressed == "forbidden"
-        if outcome.verdict == Verdict.OPEN and outcome.reasons and not outcome.stopped and can_explain:
-            if induction and induction.failed:
+        if outcome.verdict == Verdict.OPEN and outcome.reasons and not outcome.stopped:
+            if induction and induction.failed and can_explain:
                 _diagnose(outcome, induction, hints, flags)
             elif outcome.rewrite:
                 outcome.remedy = Remedy("rewrite", outcome.rewrite, is_limit=True)

@@ -5,10 +5,10 @@ The first of these that applies is chosen:
 1. A proof succeeds with hints that fit the samples: add that *invariant*.
 2. The condition is false only near a constant of the code: *search* beyond it, or *rewrite* it if no search gets there.
 3. A known limit of the theory applies, or a side condition of the translation fails: name it, with its line.
-4. No small state breaks the condition, and the search hit a resource limit: say so.
+4. No small state breaks the condition, and the search hit a resource limit: raise the *effort*.
 5. Otherwise name the open condition, and advise to *search* a larger bound.
 
-No rewrite is sure to help in the cases 3 and 4, so they advise none. With a limit of the theory, and in case 5, the
+No rewrite is sure to help in case 3, so it advises none. With a limit of the theory, and in case 5, the
 text names the variables that no guess determines, unless these are all.
 """
 
@@ -21,6 +21,7 @@ from precede.checker.support.errors import PrecedeError
 from precede.checker.support.files import temporary_folder
 from precede.checker.support.shell import format_command
 from ...notation.variables import Variable
+from ...trusted.symexec.errors import CHECK_COVERS
 from ...trusted.symexec.translation.handlers import SymbolicProtocol
 from ..base.event_clocks import find_event_clocks
 from ..outcome import Outcome
@@ -54,7 +55,8 @@ def choose_remedy(analysis: FailureAnalysis, flags: Sequence[str], prove: Prove)
             text = f"{text}, in {collection}"
         return _name_limit(text, analysis.name_subject(), analysis.find_statement())
     if not analysis.state and outcome.hit_limit:
-        return Remedy("effort", "the search for a proof ended at the resource limit of --effort", is_limit=True)
+        text = f"Z3 gave up at its resource limit. Repeat the command with a higher --effort; {CHECK_COVERS}"
+        return Remedy("effort", text, statement=analysis.find_statement())
     reason = f"precede finds no invariant with which to show that {analysis.condition.text}"
     return suggest_larger_bound(outcome, flags, f"{reason}, and {unexplained or 'does not know why'}")
 

@@ -6,7 +6,7 @@ Code that cannot be translated exactly is never approximated, since that could g
     raise Unsupported("a range skips numbers")
 
 The place that finds an obstacle cannot know which rewrite fits the user's code, and so gives none. obstacles.py and
-explanation/hold_back.py add the remedies that are tested, which are for loops and buffers.
+explanation/hold_back.py add the remedies that are tested.
 """
 
 import re
@@ -21,8 +21,9 @@ Location = tuple[str, int]
 """A file, and a line in it."""
 
 CHECK_COVERS = "`precede check` covers all runs within a bound"
-NOT_COVERED = f"no remedy is known for this (see docs/reference/provable-subset.md); {CHECK_COVERS}"
-NO_REWRITE = f"no rewrite is known to make this provable; {CHECK_COVERS}"
+NOT_COVERED = f"next: rewrite this line within the subset of docs/guides/proving.md#the-provable-subset; {CHECK_COVERS}"
+"""The advice for code for which no particular rewriting has been tested."""
+NO_REWRITE = f"no proof covers this kind of algorithm; {CHECK_COVERS}"
 """The advice for an algorithm that the prover cannot handle, however it is written."""
 RESTART = "restart the kernel of the notebook, or Python, so that the file is loaded as it is now"
 READS_CHANGES = "an iteration of this loop reads what another one changes"

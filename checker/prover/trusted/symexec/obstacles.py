@@ -49,6 +49,24 @@ TEST_EACH_RESULT = (
 )
 LOOP_REMEDIES = {READS_CHANGES: MARK_FIRST, CHANGES_SOURCE: MARK_FIRST, RETURNS_BY_ORDER: TEST_EACH_RESULT}
 """The remedy by obstacle, for a loop that is not about a buffer. tests/prover/test_remedies.py follows them."""
+REWRITINGS = {
+    r"a constant of type float|/ is applied to": "compute with integers, as in `(a + b) // 2`",
+    r"`(global|nonlocal) ": "keep that variable in the state, or let the function return its new value",
+    r"a range skips numbers": "go through all numbers, and skip with an `if`",
+    r"the keys, values or items of a dict are|items are paired by their positions": (
+        "go through the keys or processes, and index both collections, as in `all(a[k] <= b[k] for k in a)`"
+    ),
+    r"a defaultdict is tested for being empty": "test its values, as in `any(d.values())`",
+    r"the method (insert|appendleft) of": "use `append`, and take the first ready entry with a comprehension",
+    r".* is changed in place in a comprehension": "write the comprehension as a `for` loop",
+    r"a global, a default or a cached result is changed": "create that object in `start`, and keep it in the state",
+    r"an iterator is used twice": "make it a list",
+    r"`is` compares with": "compare with `==`",
+    r"the name \w+ begins with two underscores": "rename it",
+    r"the loop over a queue stops at an entry": "write `while queue and ready(queue[0]):`, or go on to the next entry",
+    r"the loop over the senders replaces or deletes a queue": "change each queue in place, and keep an empty one",
+}
+"""The remedy for common obstacles, by a pattern of their beginning. tests/prover/test_refusals.py follows each."""
 REMOVING_METHODS = ("discard", "pop", "popleft", "remove")
 STORES_INPUT = "an object of the packet is stored in the state, where it may be changed in place"
 STORE_COPY = "store a copy: write `copy.deepcopy(x)` in place of that object x"
@@ -63,6 +81,7 @@ def add_other_obstacles(error: Unsupported, model: Model) -> Unsupported:
         if not any((obstacle.what, obstacle.place) == (known.what, known.place) for known in obstacles):
             obstacles.append(obstacle)
     for obstacle in obstacles:
+        suggest_rewriting(obstacle)
         if obstacle.instead == NOT_COVERED and not model.direct:
             _suggest_buffer_loop(model, obstacle)
     first, *others = sorted(obstacles, key=lambda obstacle: obstacle.is_curable)
@@ -82,6 +101,13 @@ def blame_stored_input(obstacle: Unsupported) -> None:
         if any(re.match(rf"{re.escape(name)}\W", what) for name in names):
             obstacle.what, obstacle.instead, obstacle.place = STORES_INPUT, STORE_COPY, location
             return
+
+
+def suggest_rewriting(obstacle: Unsupported) -> None:
+    """Give an obstacle its remedy of `REWRITINGS`, unless it has another."""
+    if obstacle.instead == NOT_COVERED:
+        fitting = (remedy for pattern, remedy in REWRITINGS.items() if re.match(pattern, obstacle.what))
+        obstacle.instead = next(fitting, NOT_COVERED)
 
 
 def suggest_loop_remedy(obstacle: Unsupported) -> None:
