@@ -185,6 +185,13 @@ def test_under_node_ks_gets_an_example_and_an_endless_loop_its_page(built):
     assert stopped["code"] == 75 and "HoldBack.receive does not return" in stopped["page"]
 
 
+@pytest.mark.external
+def test_under_node_a_loop_at_the_top_level_is_stopped_with_its_line(built):
+    files = {"top.py": "import networkx\n\nwhile True: pass\n"}
+    (stopped,) = run_under_node(built, (files, "check top.py --sends 2 --answer-limit 1"))
+    assert stopped["text"].endswith("top.py, line 3: the file does not finish loading, and was stopped after 1 s\n")
+
+
 def test_two_builds_at_once_fill_a_folder_once_and_both_see_it_whole(tmp_path, monkeypatch):
     monkeypatch.setitem(BUILD["_refresh"].__globals__, "CACHE", tmp_path / "cache")
     folder, fills, started = tmp_path / "cache/site", [], threading.Event()

@@ -191,7 +191,7 @@ class Scope:
             record.mark_seen(record.since)
             record.announce_use()
             linecache.cache.pop(code.co_filename, None)  # explanations and proofs read the lines from there
-            _run_code(code, module)
+            run_module_code(code, module)
             record.checked = take_moment()
         except BaseException as error:
             del self.modules[record.file]
@@ -215,7 +215,8 @@ class Scope:
                     self.own_entry(sys.modules, key, self.shadowed[name])
 
 
-def _run_code(code: CodeType, module: ModuleType) -> None:
+def run_module_code(code: CodeType, module: ModuleType) -> None:
+    """Run the top level of a user's module."""
     exec(code, vars(module))
 
 
@@ -322,6 +323,6 @@ class _Finder:
 
 
 _FINDER = _Finder()
-for _function in (ScopeLoader.exec_module, _run_code):
+for _function in (ScopeLoader.exec_module, run_module_code):
     # `warnings` skips the frames of such files, so a module's warning is still blamed on its importer.
     _function.__code__ = _function.__code__.replace(co_filename="<precede's importlib._bootstrap>")

@@ -150,7 +150,7 @@ def _is_compiled_from(code: CodeType, node: ast.AST) -> bool:
     if ends:
         body = node.body
         return (body.lineno, body.col_offset) < max(ends) <= (node.end_lineno or 0, node.end_col_offset or 0)
-    # Python 3.12 has no columns for a lambda that returns a constant.
+    # Under `-X no_debug_ranges` there are no columns.
     constants = compile(ast.Expression(node), "", "eval").co_consts
     compiled = [each for each in constants if isinstance(each, CodeType)][-1]
     return _describe_code(compiled) == _describe_code(code)

@@ -161,7 +161,7 @@ class SearchSeries:
 @contextmanager
 def _collect_garbage() -> Iterator[None]:
     """Free what the block leaves behind, without visiting the many objects of a paused search."""
-    is_frozen_by_caller = gc.get_freeze_count() > 1000  # Python 3.12 freezes a few hundred by itself
+    is_frozen_by_caller = gc.get_freeze_count() > 0
     if not is_frozen_by_caller:
         gc.freeze()
     try:

@@ -101,7 +101,7 @@ def _fork_worker(
     try:
         pipes += os.pipe()
         pipes += os.pipe()
-        # Since 3.12, Python also warns of native threads, such as pytest's watchdog, which `can_fork` allows.
+        # Python also warns of native threads, such as pytest's watchdog, which `can_fork` allows.
         with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
             pid = os.fork()
     except OSError:

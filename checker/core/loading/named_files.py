@@ -26,6 +26,7 @@ from precede.checker.imports.scope import (
     switch_scope,
     user_code_lock,
 )
+from precede.checker.support.answer_limit import CallStopped
 from precede.checker.support.errors import SpecificationError, UsageError
 from precede.checker.support.hooks import before_first_file
 from precede.checker.support.job_caches import around_each_job
@@ -33,6 +34,7 @@ from precede.models.attribute_uses import nested_code
 from ..code.bytecode import get_code, original_code, restore_code
 from ..code.reach import NamedCode, is_user_module
 from .labels import ModuleLabels, instrument
+from .model_frames import list_user_frames
 from .prints import redirect_stdout_to_stderr
 from .slow_files import announce_slow_load
 from .user_code import error_line, format_exception, raise_if_stop
@@ -123,6 +125,9 @@ def _require_python(path: Path) -> None:
 def _explain_failure(path: Path, error: BaseException) -> str:
     if isinstance(error, SyntaxError) and os.path.isfile(error.filename or ""):
         return f"{error.filename}, line {error.lineno}: {format_exception(error)}"
+    if isinstance(error, CallStopped):
+        frame, line = list_user_frames(error)[-1]
+        return f"{frame.f_code.co_filename}, line {line}: the file does not finish loading, and was {error}"
     files = {record.file for record in RECORDS.values()}
     own = [frame for frame in traceback.extract_tb(error.__traceback__) if Path(frame.filename).resolve() in files]
     advice = "the file must run without errors"

@@ -8,6 +8,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 
+from precede.checker.core.loading.model_frames import calls_model
+from precede.checker.imports.scope import run_module_code
 from precede.checker.output.course.exercises import read_exercises
 from precede.checker.support import answer_limit
 from precede.checker.support.errors import USAGE
@@ -59,6 +61,7 @@ def connect_timer(timer: object) -> None:
 
 
 terminal = Terminal({})
+calls_model(run_module_code)  # the page has no Ctrl-C, so the answer limit covers the top level of a file too
 sys.path.remove("")  # as for the installed command, a file such as random.py hides no module
 sys.dont_write_bytecode = True
 notice_handlers.append(lambda notice: print(notice, file=sys.stderr))
