@@ -6,7 +6,7 @@ A trace is not sent back; it is recomputed if it is needed.
 
 import gc
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Generator, Sequence
 from dataclasses import dataclass
 
 from precede.checker.core.trace import Trace
@@ -41,6 +41,24 @@ def worker_count(jobs: int) -> int:
     if not can_fork():
         return 1
     return max(1, min(MAX_WORKERS, cpu_count(), jobs // JOBS_PER_WORKER))
+
+
+def map_in_workers(execute: Callable[[int], bytes], jobs: int) -> Generator[bytes]:
+    """Yield the result for each number below `jobs`. This process repeats a job that fails, and raises its error."""
+    if (count := worker_count(jobs)) == 1:
+        yield from map(execute, range(jobs))
+        return
+    tasks, pool = [Task(str(number).encode()) for number in range(jobs)], ProcessPool(has_long_tasks=True)
+    try:
+        pool.fork(count, lambda: lambda request: execute(int(request)))
+        pool.submit(tasks)
+        for number, task in enumerate(tasks):
+            while not pool.wait(task, PROGRESS_SECONDS):
+                pass
+            yield task.reply or execute(number)
+            task.reply = b""
+    finally:
+        pool.stop()
 
 
 class WorkerPool:

@@ -5,6 +5,7 @@ so that the command line starts quickly.
 """
 
 from collections.abc import Callable, Iterable
+from contextlib import closing
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -12,6 +13,7 @@ import click
 
 from precede.checker.api.jobs import require_page_name
 from precede.checker.core.loading import LoadedModel, load_model
+from precede.checker.core.loading.model_frames import limit_model_calls
 from precede.checker.core.trace import Trace, read_trace
 from precede.checker.support import output_kinds as kinds
 from precede.checker.support.errors import UsageError
@@ -108,6 +110,7 @@ def gallery(files: tuple[Path, ...], output: Path, title: str) -> None:
     from precede.checker.output.viewer.comparison import build_view
     from precede.checker.output.viewer.gallery import Exhibit, bundled_exhibits, render_gallery
     from precede.checker.output.viewer.notebook import MAX_BRANCH_STATES
+    from precede.checker.papers.workers import map_in_workers
 
     exhibits = [Exhibit(file.stem, read_trace(file), shows="", why="", page=f"{file.stem}.html") for file in files]
     if len({file.stem for file in files}) < len(files):
@@ -116,12 +119,17 @@ def gallery(files: tuple[Path, ...], output: Path, title: str) -> None:
         raise UsageError("a trace called index would get the page index.html, which is the gallery: rename it")
     exhibits = exhibits or bundled_exhibits()
     require_folder(output, "-o", dict.fromkeys(["index.html", *(each.page for each in exhibits)], kinds.PAGE))
-    with LoggedProgress() as progress:
+
+    def draw(number: int) -> bytes:
+        # `ahead` limits the nearby states into which the reader can branch.
+        with limit_model_calls():  # a worker has no timer of the main process
+            document = build_view(exhibits[number].trace, ahead=MAX_BRANCH_STATES) | {"exhibit": exhibits[number].shows}
+        return render_page([document], document["called"]).encode(errors="surrogatepass")
+
+    with LoggedProgress() as progress, closing(map_in_workers(draw, len(exhibits))) as pages:
         for number, exhibit in enumerate(exhibits, 1):
             progress.update(f"run {number} of {len(exhibits)}: {exhibit.name}")
-            # `ahead` limits the nearby states into which the reader can branch.
-            document = build_view(exhibit.trace, ahead=MAX_BRANCH_STATES) | {"exhibit": exhibit.shows}
-            write_output(output / exhibit.page, render_page([document], document["called"]), kinds.PAGE, "-o")
+            write_output(output / exhibit.page, next(pages).decode(errors="surrogatepass"), kinds.PAGE, "-o")
     write_output(output / "index.html", render_gallery(exhibits, title), kinds.PAGE, "-o")
     click.echo(f"{counted(len(exhibits), 'run')}, written to {output / 'index.html'}")
 

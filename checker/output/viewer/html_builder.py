@@ -10,6 +10,7 @@ import html
 import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from functools import cache
 from importlib.resources import files
 from typing import Any
 
@@ -99,6 +100,7 @@ def _sort_dependencies(module: str, order: list[str]) -> None:
         order.append(module)
 
 
+@cache
 def _wrap_module(module: str) -> str:
     """Wrap a module in an immediately invoked function that returns its exports."""
     source = read_asset(module)
