@@ -335,6 +335,8 @@ class _ProbePlanner:
         A skipped item might have raised an exception. A simple generator is therefore evaluated again on all its items,
         which costs less than to repeat the model's call. For any other, the early stop is recorded.
         """
+        if all(self._scope.calls(clause.iter, range, zip, enumerate) for clause in generator.generators):
+            return None  # these have an order of their own, and their arguments have probes
         is_simple = len(generator.generators) == 1 and all(map(self._is_simple, [*walk(generator)][1:]))
         # `any(g)` becomes `any(g) and on_early_stop`, and `all(g)` becomes `all(g) or not on_early_stop`.
         on_early_stop = _call(probes.left_early)
