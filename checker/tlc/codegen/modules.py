@@ -30,7 +30,6 @@ from precede.checker.prover.trusted.symexec.encoding.shapes import (
     AnyOrder,
     Entries,
     Fields,
-    Shape,
     arbitrary_value,
     get_part,
     walk_shapes,
@@ -38,7 +37,6 @@ from precede.checker.prover.trusted.symexec.encoding.shapes import (
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.checker.prover.trusted.symexec.interpreter import Interpreter
 from precede.checker.prover.trusted.symexec.introspection.classes import is_dict_struct
-from precede.checker.prover.trusted.symexec.obstacles import add_other_obstacles
 from precede.checker.prover.trusted.symexec.operations.iteration import to_set
 from precede.checker.prover.trusted.symexec.translation.algorithm import Action, translate_direct
 from precede.checker.prover.trusted.symexec.translation.model_interface import (
@@ -51,7 +49,6 @@ from precede.checker.prover.trusted.symexec.translation.model_interface import (
     symbolic_packet,
 )
 from precede.checker.prover.trusted.symexec.values import SymCollection, Value
-from precede.checker.prover.trusted.symexec.values.sites import Sharing
 from precede.models import Model
 from ..cross_check.custom_specs import COARSER_MARKER
 from .fixed_text import MINIMALITY, SYSTEM, select_lines
@@ -149,10 +146,7 @@ def _format_head(loaded: LoadedModel, name: str, bases: str) -> str:
 
 def generate_module(loaded: LoadedModel, name: str) -> str:
     """Return the text of the module `name` for a direct model of causal order. Raises Unsupported."""
-    try:
-        module = _DirectModule(loaded.model)
-    except Unsupported as error:
-        raise add_other_obstacles(error, loaded.model) from None
+    module = _DirectModule(loaded.model)
     body = "\n\n".join(module.definitions())
     # The body decides which standard modules are extended, and which helper operators are defined.
     standard = "Integers"
@@ -167,22 +161,6 @@ def generate_module(loaded: LoadedModel, name: str) -> str:
     return "\n\n".join([*head, *(text for word, text in HELPERS.items() if word in body), body]) + f"\n{'=' * 79}\n"
 
 
-def _is_coarser(sharing: Sharing, *shapes: Shape) -> bool:
-    """Return whether two states that differ in Python may be equal in TLA+, so that TLC counts fewer.
-
-    TLA+ keeps neither the order of a dict, nor whether two places hold one and the same mutable object (`sharing`).
-    """
-    kinds = [shape.kind for shape in walk_shapes(*shapes) if isinstance(shape, Fields | Entries)]
-    return bool(sharing.shared) or any(kind is dict or is_dict_struct(kind) for kind in kinds)
-
-
-def _require_known_order(location: tuple[str, int], *shapes: Shape) -> None:
-    """Raise Unsupported for a stored sequence whose order the formulas do not give, such as `list(some_set)`."""
-    if any(getattr(x, "kind", None) is AnyOrder for x in walk_shapes(*shapes)):
-        what = "a list or tuple of varying length is stored, and its order is not known"
-        raise Unsupported(what, "store a set, or sorted(...)").at(location)
-
-
 class _DirectModule:
     """Generates the definitions of the module for a direct model."""
 
@@ -190,8 +168,13 @@ class _DirectModule:
         self.model, self.algorithm = model, translate_direct(model)
         self.variables = state_variables(self.algorithm.state)
         """By the name of each TLA+ variable: the indexes of its part of the state, and that part's path and shape."""
-        self.is_coarser = _is_coarser(self.algorithm.sharing, self.algorithm.state, self.algorithm.control)
-        _require_known_order(self.algorithm.send.location, self.algorithm.state, self.algorithm.control)
+        shapes = walk_shapes(self.algorithm.state, self.algorithm.control)
+        kinds = [shape.kind for shape in shapes if isinstance(shape, Fields | Entries)]
+        if any(kind is AnyOrder for kind in kinds):  # such as `list(some_set)`
+            raise Unsupported("a list or tuple of varying length is stored, and its order is not known")
+        has_dict = any(kind is dict or is_dict_struct(kind) for kind in kinds)
+        self.is_coarser = has_dict or bool(self.algorithm.sharing.shared)
+        """Whether TLC may count fewer states: TLA+ has no order of a dict, and no object that two places share."""
 
     def _define(self, name: str, parameters: str, value: Value) -> str:
         """Format `name(parameters) == value`, for the receiver if the parameter is a packet, else for process i."""
