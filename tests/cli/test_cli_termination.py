@@ -153,9 +153,8 @@ def test_a_model_that_returns_gets_the_normal_exit_code(ending):
 @pytest.mark.parametrize(("where", "number"), [("start", signal.SIGTERM), ("receive", signal.SIGINT)])
 def test_one_signal_ends_a_model_that_never_returns(ending, tmp_path, where, number):
     marker_file = tmp_path / "there"
-    command = start_command(
-        "check", ending(where, f"open({str(marker_file)!r}, 'w').close()\n{INFINITE_LOOP}"), "--sends", "1"
-    )
+    model = ending(where, f"open({str(marker_file)!r}, 'w').close()\n{INFINITE_LOOP}")
+    command = start_command("check", model, "--sends", "1", "--no-strict")  # else a sample may touch the marker first
     _wait_for(marker_file)
     command.send_signal(number)
     out, err = command.communicate(timeout=60)
@@ -185,7 +184,7 @@ def test_native_code_that_never_returns_is_ended_with_the_command(ending, tmp_pa
     marker_file = tmp_path / "there"
     model = ending("receive", f"import itertools; open({str(marker_file)!r}, 'w').close(); max(itertools.repeat(0))")
     limit = ["--time-limit", "5"] if way == "time limit" else []
-    command = [sys.executable, "-c", SHORT_GRACE_SCRIPT, "check", model, "--sends", "1", *limit]
+    command = [sys.executable, "-c", SHORT_GRACE_SCRIPT, "check", model, "--sends", "1", "--no-strict", *limit]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     _wait_for(marker_file)
     if way == "signal":

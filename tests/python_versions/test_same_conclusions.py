@@ -1,6 +1,6 @@
 """The readers of bytecode and source conclude the same on every Python, for the manual's and the benchmarks' models.
 
-conclusions.txt has what they conclude on Python 3.11. A model without a row there is not compared.
+conclusions.txt has what they conclude. A model without a row there is not compared.
 """
 
 from pathlib import Path
@@ -56,7 +56,7 @@ def describe_conclusions(spec):
 
 
 @pytest.mark.parametrize("spec", [pytest.param(spec, marks=() if spec in QUICK else pytest.mark.slow) for spec in ROWS])
-def test_the_conclusions_are_those_of_python_3_11(spec, folder):
+def test_the_conclusions_are_the_recorded_ones(spec, folder):
     assert describe_conclusions(str(folder / spec)) == ROWS[spec]
 
 
