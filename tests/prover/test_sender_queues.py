@@ -79,6 +79,10 @@ def test_a_test_of_the_heads_alone_is_refused_if_packets_overtake(name):
 
 
 SCAN_ENDS = "                        progress = True\n"
+KEY_TEST = """defaultdict(list)
+    def send(self, node, message):
+        return None if message.sender in node.queues else super().send(node, message)
+"""
 HEAD_TEST = "                while queue and self.is_ready(node, queue[0]):\n"
 
 
@@ -91,7 +95,8 @@ HEAD_TEST = "                while queue and self.is_ready(node, queue[0]):\n"
     ("Enumerated", "break", "continue", "an iteration that changes nothing"),
     ("Heads", "          progress = True", "          progress = node.vc[1] < 50", "in the last pass"),
     ("ByNumber", "          progress = True", "          progress = True; node.queues[k] = dict(queue)", "replaces"),
-], ids=["break", "no copy", "code after", "code before", "endless", "last pass", "replaced"])  # fmt: skip
+    ("ScannedDefaults", "defaultdict(list)", KEY_TEST, "keys of a defaultdict"),
+], ids=["break", "no copy", "code after", "code before", "endless", "last pass", "replaced", "keys"])  # fmt: skip
 def test_a_loop_over_the_queues_that_the_steps_would_not_cover_is_refused(name, old, new, message, tmp_path):
     problem = build_problem(write_mutant(tmp_path, name, old, new))
     traffic = observe_traffic(build_problem(f"{FILE}:{name}").calls.loaded, problem.bounds)

@@ -19,6 +19,7 @@ from ...trusted.smt.terms import DEST, Term
 from ...trusted.symexec.encoding.concrete import to_immutable
 from ...trusted.symexec.encoding.tabulation import ValueReader, tabulate
 from ...trusted.symexec.errors import Unsupported
+from ...trusted.symexec.operations.dicts import assume_keys_read
 from ...trusted.symexec.state import Obligation
 from ...trusted.symexec.translation.algorithm import Action, SymbolicAlgorithm
 from ...trusted.symexec.translation.model_interface import CONTROL, DEPENDS_ON, FROM, ME, NUMBER, SENDER, STATE, TO
@@ -128,8 +129,14 @@ def describe_input(call: Call, width: int = 300) -> str:
 
 
 def first_false(obligations: Iterable[Obligation], interpretation: Interpretation) -> Obligation | None:
-    """Return the first obligation that is false for some values of its free variables."""
-    return next((one for one in obligations if not interpretation.holds_universally(one.formula)), None)
+    """Return the first obligation that is false for some values of its free variables.
+
+    The tables do not say which keys of a defaultdict have been read, so both none and all are tried.
+    """
+    for one in obligations:
+        if not all(map(interpretation.holds_universally, dict.fromkeys((one.formula, assume_keys_read(one.formula))))):
+            return one
+    return None
 
 
 class DirectComparison(Comparison):

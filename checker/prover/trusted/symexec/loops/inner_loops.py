@@ -161,7 +161,7 @@ class InnerLoops(Extension):
 
     def _is_queue(self, site: Site) -> bool:
         """Return whether the objects of this site are the queues of the senders, from before this iteration."""
-        is_stored = bool(site.indexes) and site.serial < self._first_site
+        is_stored = [x.sort for x in site.indexes] == [smt.PROCESS] and site.serial < self._first_site
         return is_stored and not site.struct and any(map(sym.is_message_queue, site.initial.values()))
 
     def _execute_sender_loop(self, node: ast.For) -> Flow:
