@@ -60,7 +60,7 @@ RULES = {
         "s.context = [d for d in s.context if d not in context] + [dot]",
     ),
     "styles/heap_per_sender.py:M": (
-        "st['pending']", 22, "all(w <= v for w, v in zip(pkt.control, st['V']))", "st['V'][pkt.sender] += 1",
+        "st['pending']", 26, "all(w <= v for w, v in zip(pkt.control, st['V']))", "st['V'][pkt.sender] += 1",
     ),
 }  # fmt: skip
 """The buffer and its line, and what the user fills in: the test of a packet, and its delivery."""

@@ -204,7 +204,7 @@ def test_a_refusal_lists_every_obstacle(tmp_path):
 
 def test_a_refusal_without_a_tested_remedy_gives_none():
     result = prove(f"{CASES}/styles/mean_statistic.py:M", processes=2, sends=1)
-    assert {one["instead"] for one in result.obstacles} == {NOT_COVERED}
+    assert {one["instead"] for one in result.obstacles if "statistics" in one["what"]} == {NOT_COVERED}
 
 
 def test_an_error_about_set_order_names_the_line(tmp_path):

@@ -2,7 +2,7 @@
 
 from precede.models import Model, Packet, Step
 class PerSender(Model):
-    """One reorder map per sender, keyed by the sequence number plus 7."""
+    """One reorder map per sender, keyed by the sequence number plus 1."""
     direct = False
     load = "broadcast"
     def start(self, me, processes):
@@ -14,13 +14,13 @@ class PerSender(Model):
         return Step(s, [Packet(msg.sender, d, msg, deps) for d in msg.dests])
     def receive(self, s, pkt):
         have, inbox = s["have"], s["inbox"]
-        inbox[pkt.sender][pkt.message.number + 7] = (pkt.message, pkt.control)
+        inbox[pkt.sender][pkt.message.number + 1] = (pkt.message, pkt.control)
         out = []
         while True:
             for k in inbox:
-                head = inbox[k].get(have[k] + 8)
+                head = inbox[k].get(have[k] + 2)
                 if head is not None and all(have[j] >= n for j, n in head[1].items()):
-                    del inbox[k][have[k] + 8]
+                    del inbox[k][have[k] + 2]
                     have[k] += 1
                     out.append(head[0])
                     break

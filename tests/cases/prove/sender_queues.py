@@ -288,3 +288,20 @@ class ScannedByNumber(ByNumber):
                         self.deliver(node, queue.pop(number), out)
                         progress = True
         return Step(node, delivered=out)
+
+
+class CollectedFirst(Base):
+    def receive(self, node, packet):
+        node.queues[packet.sender].append(packet)
+        out = []
+        while True:
+            ready = []
+            for queue in node.queues.values():
+                for p in queue:
+                    if self.is_ready(node, p):
+                        ready.append(p)
+            if not ready:
+                return Step(node, delivered=out)
+            for p in ready:
+                node.queues[p.sender].remove(p)
+                self.deliver(node, p, out)

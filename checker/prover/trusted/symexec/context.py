@@ -101,6 +101,8 @@ class Translation:
     look_alikes: set[type] = field(default_factory=set)
     """The classes that the model uses and that the formulas take for others: OrderedDict for dict, and NumPy's scalars
     for int and bool. The few operations that tell them apart are then refused."""
+    fills_in_queues: bool = False
+    """Whether a defaultdict of queues may be encoded with a queue for every process (see `encoding.sender_queues`)."""
     has_unregistered_logger: bool = False
     """Whether the model has a logger that `logging.getLogger` does not return. Python cannot copy such a one."""
     magnitudes: Magnitudes = field(default_factory=Magnitudes)

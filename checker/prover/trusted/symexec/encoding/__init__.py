@@ -18,6 +18,8 @@ The *shape* of a value is its inferred type, and says which functions there are.
   it is a queue, which also has the predicate `ahead` on two keys; SORTED if it is sorted; and else `AnyOrder`. Its
   `variant` is list or deque if that is the real class.
 
+`sender_queues` says how a queue for each sender is encoded.
+
 `shapes` has these classes, and `shape_inference` finds the shapes. `cells` defines the functions after a step in terms
 of those before it. To test the formulas against Python, `tabulation` turns real Python values into tables of the
 functions, and back into the comparable form that `concrete` defines.

@@ -10,6 +10,9 @@ function of (k, t). The theory takes k for that sender only once Z3 has proved t
 Two conditions make the encoding exact, and are proof obligations of each step (see `cells`): no two entries of a queue
 have the same number, and a queue whose order is tracked is in the order of the numbers. Its head is then the entry with
 the least number. Packets that overtake each other would break the second one, so on such channels the order is dropped.
+
+Reading a defaultdict adds an empty queue. So it is encoded with a queue for every process, and `operations.dicts` lets
+the key of an empty one be there or not.
 """
 
 from collections.abc import Iterator

@@ -9,8 +9,8 @@ evaluator:
 
 - `queue_scans`: a `for` loop over a queue, in which an iteration depends on earlier ones through a Boolean flag.
 - `appending_loops`: a `for` loop that reads the list to which it appends.
-- `buffer_loops`, with `paths`, `buffer_iteration` and `inner_loops`: each iteration of a `while` loop becomes a step of
-  its own in the transition system.
+- `buffer_loops`, with `paths`, `buffer_iteration`, `inner_loops` and `nested_loops`: each iteration of a `while` loop
+  becomes a step of its own in the transition system.
 - `recursion`: likewise for each call of a recursive function.
 
 A variable is *carried* if an iteration may read what an earlier one has left in it. Heap variables count as variables

@@ -19,6 +19,7 @@ The loop may stand in a helper, or in a generator inside `list(...)`. These limi
 - The loop may use flags, counters, and variables that are stored in the state afterwards, but no work list or set that
   exists only during the call.
 - It must not read its lists of results. Later code must not sort or reverse them, or compare their items pairwise.
+- A loop over a queue for each sender has the limits of `nested_loops`, and must neither replace nor delete a queue.
 - A search by index must have no `break` or `return`, not even in an inner loop.
 - A recursive function must be only a `for` loop, and must not call itself with the next entry.
 """
@@ -79,6 +80,7 @@ def _translate_paths(
 
     # Identify buffer entries by their messages, so that an iteration can update the other numbers in an entry.
     protocol.state = loop_variables.key_by_messages(protocol.state)
+    protocol.translation.fills_in_queues = True
     protocol.state = key_by_sender(protocol.state, protocol.traffic.in_order, protocol.traffic.key_offset)
     paths, handlers = list(explore_paths(follow)), [(handler, shared)]
     shape_before = protocol.state

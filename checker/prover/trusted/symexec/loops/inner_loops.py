@@ -93,8 +93,8 @@ class InnerLoops(Extension):
         """Set in the body of a loop over the senders: that loop, its scope, and the variables that outlive it."""
         self._nested: NestedLoop | None = None
         """The loop over a queue in that body, once it has been met."""
-        self.repeats_while = False
-        """Whether this iteration is one of a nested `while` that may go on. The buffer loop must then go on too."""
+        self.repeats_senders = False
+        """Whether this iteration is in a loop over the senders that goes on. The buffer loop must then go on too."""
 
     def are_entries(self, items: Value) -> bool:
         """Return whether these are objects or tuples from a collection of the state, or come from a sender's queue."""
@@ -139,7 +139,7 @@ class InnerLoops(Extension):
         return proceed(node)
 
     def _goes_through_queues(self, node: ast.For, items: Value) -> bool:
-        """Return whether this is a loop over the senders that changes their queues, or reads them and has an exit."""
+        """Return whether this loop over the senders changes their queues, or reads them and has no summary."""
         items = items.items if isinstance(items, OneShotIterator) else items  # as from `enumerate`
         if self._senders or not self._queue_paths or not isinstance(items, SymCollection):
             return False
@@ -149,11 +149,12 @@ class InnerLoops(Extension):
         first_read, (entry,) = len(heap.reads), sym.branches(iterate(self.evaluator, items))
         # A refused trial would leave the restrictions of its loops in force.
         unrestricted = temporarily(heap, write_only=set(heap.write_only), hidden=heap.hidden, freeze=heap.freeze)
+        is_refused = True
         with unrestricted, suppress(Unsupported), self.evaluator.assuming(entry.test, entry.bound):
             execute_iteration(self.evaluator, node, entry.item)
-        has_loop = any(isinstance(part, Loop) for part in walk_scope(node.body))
+            is_refused = False
         used = [heap.sites[write.heap_var] for write in before.later_writes()]
-        if has_loop or has_exit(node):
+        if is_refused or has_exit(node):
             used += [*find_sites(items), *heap.reads[first_read:]]
         before.undo()
         # A `while` is refused in this trial, before it reads anything.
@@ -305,9 +306,8 @@ class InnerLoops(Extension):
         memory = self.evaluator.memory
         if any(self._is_queue(site) for write in writes for site in find_sites(memory.get(write.heap_var))):
             raise Unsupported("the loop over the senders replaces or deletes a queue")
-        inner = self._nested and self._nested.entries
-        if self._nested and inner:
-            self.repeats_while = isinstance(self._nested.node, ast.While)
+        self.repeats_senders = True
+        if self._nested and (inner := self._nested.entries):
             sender = Branch(sender.bound + inner.bound, inner.test, sym.tuple_of(sender.item, inner.item))
 
         def by_identity(value: Value, *_: object) -> Value:

@@ -265,8 +265,8 @@ class LoopTranslator:
         self.homes.require_no_duplicates(iteration, iteration.end_values)
         if entries := iteration.inner_loops.repeated_entries:
             require_others_stay(iteration, entries, move.state)
-        if iteration.inner_loops.repeats_while and not iteration.continues:  # no condition would show that it ends
-            raise Unsupported("the loop over a queue may go on in the last pass of the outer loop")
+        if iteration.inner_loops.repeats_senders and not iteration.continues:  # the rest of the pass would be no step
+            raise Unsupported("the loop over the senders may handle an entry in the last pass of the outer loop")
         next_loop = self.handler if iteration.continues else None
         return replace(close_move(move, iteration.evaluator, self.evaluator.obligations), next_loop=next_loop)
 

@@ -28,6 +28,7 @@ from .. import values as sym
 from ..checkpoints import Checkpoint
 from ..errors import Unsupported
 from ..evaluator import Evaluator, Flow
+from ..introspection.names import assigned_names
 from ..rewriting.while_rewriting import body_with_test
 from ..syntax.control_flow import join_jumps
 from ..values import Branch, SymCollection
@@ -76,6 +77,8 @@ class NestedLoop:
         evaluator, before = self.evaluator, Checkpoint(self.evaluator)
         if find_effect() is not smt.FALSE:
             raise Unsupported("the loop over the senders changes something before its inner loop")
+        if isinstance(self.node, ast.For) and not set(assigned_names([self.node.target])).isdisjoint(self.kept):
+            raise Unsupported("the variable of the loop over a queue has a value before that loop")
         temporary = (name for name in rebound_names(evaluator, self.outer) if name not in self.kept)
         values = [evaluator.scope.variables[name] for name in temporary]
         inputs = [evaluator.resolve(value) for value in values if not isinstance(value, Unsupported)]

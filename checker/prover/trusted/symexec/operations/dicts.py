@@ -155,7 +155,7 @@ def with_all_keys(evaluator: Evaluator, value: Value, is_kept: bool = False) -> 
         return value
     extra = _arbitrary_keys(evaluator, value)
     stored = value.branches
-    if sym.holds_queues(value):
+    if evaluator.translation.fills_in_queues and sym.holds_queues(value):
         # It may be encoded with a queue for every process, so an empty queue counts only if its key has been read.
         def is_there(entry: Value) -> Term:
             key, queue = entry.items

@@ -144,7 +144,8 @@ def insert_default(evaluator: Evaluator, mapping: Value, key: Value, even_if_imm
 
     With `even_if_immutable`, this applies to any defaultdict.
     """
-    if sym.holds_queues(mapping) and is_defaultdict(mapping) and is_valid(sym.contains(mapping, key)):
+    is_filled_in = evaluator.translation.fills_in_queues and is_defaultdict(mapping) and sym.holds_queues(mapping)
+    if is_filled_in and is_valid(sym.contains(mapping, key)):
         return  # it has a queue for this key; `with_all_keys` covers whether Python has stored that yet
     if is_defaultdict(mapping) and (sym.is_mutable(value := default_value(mapping.default)) or even_if_immutable):
         contents = contents_after(evaluator, mapping, "setdefault", [key, evaluator.track(value)])
