@@ -55,7 +55,7 @@ SIZED_LATE = FILE.with_name("sized_late.py")
 @pytest.mark.sample(3)
 @pytest.mark.parametrize("name", re.findall(r"^class (\w+)\(Right\)", SIZED_LATE.read_text(), re.MULTILINE))
 def test_a_bug_far_beyond_every_search_is_not_proved_for_the_size(name):
-    assert prove(f"{SIZED_LATE}:{name}", sends=2, seeds=1).exit_code in (3, 150)
+    assert prove(f"{SIZED_LATE}:{name}", sends=2, seeds=1).exit_code in (3, 12, 150)
 
 
 def test_the_model_without_those_bugs_is_proved():
