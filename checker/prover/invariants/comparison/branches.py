@@ -82,12 +82,11 @@ class BranchTracer:
                 frame.f_globals[name] = shadows[name]
                 shadowed.append((frame.f_globals, name))
             on_opcode = _record_branches(self._find_jumps(frame), taken, on_instruction)
-            frame.f_trace = on_opcode  # Python 3.13 needs it before the next line
+            frame.f_trace = on_opcode  # the next line has no effect without it
             frame.f_trace_opcodes, frame.f_trace_lines = True, False
             return on_opcode
 
         before = sys.gettrace()
-        sys._getframe().f_trace_opcodes = True  # Python 3.12 reports opcodes only if some frame has asked before
         sys.settrace(on_call)
         try:
             yield taken
@@ -136,8 +135,6 @@ def read_jumps(code: CodeType, constants: set[str]) -> dict[int, Jump]:
         is_conditional = one.opname == "FOR_ITER" or ("JUMP" in one.opname and "_IF_" in one.opname)
         if is_conditional and (jump := _read_jump(code, instructions, i, constants)):
             jumps[one.offset] = jump
-            if instructions[i - 1].opname == "EXTENDED_ARG":  # Python 3.11 reports this prefix instead
-                jumps[instructions[i - 1].offset] = jump
     return jumps
 
 

@@ -149,8 +149,6 @@ def _lower_literals(source: str, small: int) -> str:
 
     def lower(node: ast.AST) -> int | None:
         """Lower the constants in a node; return its new value if it is an integer constant itself."""
-        if isinstance(node, ast.JoinedStr):  # Python 3.11 has no true columns inside
-            return None
         match node, [lower(part) for part in ast.iter_child_nodes(node)]:
             case ast.Constant(int() as value), _:
                 pass
