@@ -192,7 +192,7 @@ class _Experiments:
     def is_cured(self, cure: _Cure | None) -> bool:
         """Repeat the run from the first step that a change affects."""
         first = len(self.steps) if cure is None or cure.call.is_final else cure.call.step - 1
-        if cure is None and self.steps and self.steps[-1].wrong:
+        if any(step.wrong for step in self.steps[:first]):  # the change comes too late
             return False
         run, postponed = self.runs[first].branch(), list[StepTaken]()
         self.calls.begin(cure)

@@ -74,6 +74,7 @@ class LastWriters:
             own = [link for link in origins if previous._is_own(link)]
             root = previous._cover(root, min(own, key=lambda link: link.time, default=None))
         self._inherit(previous if origins else None, root, state)
+        self._first_containers = set(self._locations)
 
     def has(self, value: Any) -> bool:
         """Return whether a value is a container of the state, or was one earlier in this call."""
@@ -146,8 +147,7 @@ class LastWriters:
         """Return the location of a part, given that of its container."""
         location = outer._replace(path=(*outer.path, key))
         own = self._assignments.last_of(container, key)
-        # In `self.entry = (stamp, message)`, the statement is the writer, and not the operand that gave the part.
-        if own and self._is_own(own) and (own.is_store or not (outer.link and outer.link.is_store)):
+        if own and self._is_own(own) and not self._is_stored_later(own, outer.link):
             location = self._cover(location, own)
         update = self._assignments.last_update(container)
         if self._is_own(update) and latest(update, location.link) is update:
@@ -155,6 +155,16 @@ class LastWriters:
             stored = self._moved.get(update, {}).get(key) if update else None
             location = Location(location.path, stored or update, may_keep=isinstance(container, dict))
         return location
+
+    def _is_stored_later(self, part: Link, whole: Link | None) -> bool:
+        """Return whether a part has come into the state only with the assignment of a `whole` value around it.
+
+        That holds for an operand of `self.entry = (stamp, message)`, and for `row[k] = 1` before `self.row = row`,
+        unless `row` was in the state all along.
+        """
+        if not (whole and whole.is_store):
+            return False
+        return not part.is_store or (part.time < whole.time and id(whole.assigned) not in self._first_containers)
 
     def _cover(self, location: Location, link: Link | None) -> Location:
         """Return a location after `link` has assigned it."""

@@ -71,3 +71,39 @@ class Twice(Gap):
         if packet.control > state["sent"]:
             return None
         return Step(state, delivered=[packet.message])
+
+
+class AnyParent(Gap):
+    def start(self, me, processes):
+        return frozenset(), frozenset()
+
+    def send(self, state, message):
+        seen, leaves = state
+        packets = [Packet(message.sender, d, message, leaves) for d in sorted(message.dests)]
+        return Step((seen | {message}, frozenset({message})), packets)
+
+    def receive(self, state, packet):
+        seen, leaves = state
+        if packet.control and packet.control.isdisjoint(seen):
+            return None
+        return Step((seen | {packet.message}, leaves - packet.control | {packet.message}), delivered=[packet.message])
+
+
+class Local(Gap):
+    def receive(self, state, packet):
+        if packet.control != state["seen"][packet.sender - 1] + 1:
+            return None
+        seen = list(state["seen"])
+        seen[packet.sender - 1] += 2
+        state["seen"] = seen
+        return Step(state, delivered=[packet.message])
+
+
+class Alias(Gap):
+    def receive(self, state, packet):
+        if packet.control != state["seen"][packet.sender - 1] + 1:
+            return None
+        seen = state["seen"]
+        seen[packet.sender - 1] += 2
+        state["seen"] = seen
+        return Step(state, delivered=[packet.message])

@@ -107,6 +107,21 @@ def test_an_entry_that_only_moves_keeps_the_line_that_stored_it():
     assert lines[lines.index("  buf[0][0] = 3, last written in step 4:") + 1].startswith("    rows.py:37: `buf.insert(")
 
 
+@pytest.mark.parametrize(
+    ("name", "line"), [("Local", 'state["seen"] = seen'), ("Alias", "seen[packet.sender - 1] += 2")]
+)
+def test_a_line_that_changes_only_a_local_copy_has_not_written_the_state(name, line):
+    chain = record(f"rows.py:{name}", "Delivery", [0, 0, 1]).reasons[0].chain
+    assert [one.text for one in chain if one.parts == ("seen[0] = 2",)] == [line]
+
+
+def test_a_change_that_acts_only_after_the_wrong_delivery_is_no_cure():
+    """To skip `return None` would deliver the packet that waits at the end, and leave the early one as early."""
+    trace = trace_of("rows.py:AnyParent", sends=3)
+    assert trace.violation.property == "CausalOrder" and trace.steps[-1].waiting
+    assert [one for one in trace.reasons[0].cures if one.is_final] == []
+
+
 def test_a_send_without_return_leads_the_report():
     lines = [line.plain for line in counterexample_lines(trace_of("rows.py:NoReturn")) if line.plain]
     assert lines[1] == "  rows.py:26: `send` ends without `return`" and not any("process 2 " in line for line in lines)
