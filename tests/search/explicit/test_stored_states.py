@@ -9,6 +9,7 @@ import pytest
 from precede import check
 from precede.checker.core import model_calls
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
 from precede.checker.core.loading.named_files import run_file
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_calls.code_analysis.key_layouts import KeyLayouts
@@ -16,6 +17,7 @@ from precede.checker.core.model_calls.full_checks import FULL_CHECKS_VARIABLE
 from precede.checker.core.value_keys import NOT_DECODED, KeyCodec
 from precede.checker.search.explicit.storage.value_tables import ValueTable
 from precede.checker.support.errors import ModelError
+from precede.models import Message, Packet
 from tests.common.fixtures import random_models
 from tests.common.oracles.reference_explorer import ReferenceExplorer, TooManyStates, UnknownMessage
 from tests.common.support.forced_workers import force_workers
@@ -281,3 +283,17 @@ def test_plain_receipts_in_a_row_hide_no_breach(name: str, built, tmp_path: Path
     with pytest.raises(ModelError, match=error) if error else nullcontext():
         assert check(f"{file}:Late", sends=3, engine="states", workers=1).holds
     assert len(plain) > 20
+
+
+def test_no_plain_receipt_stores_a_function_with_order_probes(built, tmp_path: Path) -> None:
+    """That state would differ from the same one after a full check."""
+    statement = "site.seen = defaultdict(lambda: [item for item in NOTHING])"
+    (file := tmp_path / "late.py").write_text(MODELS + LATE_MODEL.format(statement=statement, seen=None))
+    calls = ModelCalls(load_model(f"{file}:Late"), Bounds())
+    first, second = (Packet(2, 1, Message(2, number, frozenset({1})), [0, number - 1, 0]) for number in (2, 3))
+    start, layouts = calls.start(1), KeyLayouts(KeyCodec(), calls.variables)
+    for _ in range(20):
+        (step,) = calls.receive(start, first)
+        keys = [layouts.encode(state) for state in (start, step.state)]
+    receipts = calls.receive_plainly(layouts, [*zip(keys, (first, second), strict=True)], bool)
+    assert receipts == [(keys[1], ())] and calls.repeats_all_calls

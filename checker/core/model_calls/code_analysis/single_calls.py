@@ -208,16 +208,15 @@ class SingleCaller:
                 return
             seen.bits = seen.bits_if_left_early = 0
             step = receive(build(key), copy(packet))
-            self._require_unchanged_variables()
+            new_key = encode(step.state) if type(step) is Step else None
+            self._require_unchanged_variables()  # after `encode`, which notes the functions that the state holds
             if step is None:
                 yield None
                 continue
-            if type(step) is not Step:
+            if type(step) is not Step or new_key is None or step.depends_on is not None:
                 return
-            state, packets, delivered, depends_on, _ = step
+            _, packets, delivered, _, _ = step
             if type(packets) not in _SEQUENCES or packets or type(delivered) not in _SEQUENCES:
-                return
-            if depends_on is not None or (new_key := encode(state)) is None:
                 return
             yield new_key, tuple(delivered)
 
