@@ -16,7 +16,8 @@ from typing import Any
 import pytest
 
 from precede.checker import cli
-from precede.checker.support.native import compiler, disk_cache, kernels
+from precede.checker.support.clock import paused_seconds
+from precede.checker.support.native import compiler, disk_cache, kernels, python_mode
 from precede.checker.support.native.disk_cache import KernelCache, list_cache_folders
 from precede.checker.support.native.runtime import Kernel
 from tests.common.support.platforms import needs_posix
@@ -160,6 +161,18 @@ def test_a_small_job_compiles_its_kernels_once_it_has_taken_too_long(use_folders
         assert (kernel(2), kernels.list_cached_kernels()) == (4, frozenset())
         kernels._Interpretation.seconds_left = 0
         assert (kernel(3), len(kernels.list_cached_kernels())) == (6, 1)
+
+
+def test_kernels_that_run_as_python_use_none_of_the_time_limit(use_folders, tmp_path, monkeypatch) -> None:
+    use_folders(tmp_path)
+    monkeypatch.setattr(kernels._Interpretation, "seconds_left", 100)
+    monkeypatch.setattr(python_mode, "make_python_entry", lambda kernel: lambda *arguments: time.sleep(0.05))
+    kernel = kernels.kernel(double)
+    with kernels.avoid_compiling(is_small=True):
+        kernel(2)  # the start of LLVM is a pause too
+        before = paused_seconds()
+        kernel(2)
+    assert paused_seconds() - before > 0.04
 
 
 @pytest.mark.slow

@@ -175,7 +175,8 @@ def _interpret(kernel: Kernel, types: ArgumentTypes, arguments: tuple[Any, ...],
         return kernel(*arguments)
     started = time.thread_time()
     try:
-        return make_python_entry(kernel)(arguments, words)
+        with pause_time_limit("a kernel that runs as Python"):  # native code would take next to no time
+            return make_python_entry(kernel)(arguments, words)
     finally:
         _Interpretation.seconds_left -= time.thread_time() - started
 
