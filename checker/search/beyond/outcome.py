@@ -7,6 +7,7 @@ from typing import Any
 
 from rich.text import Text
 
+from precede.checker.core.property_records import SEND_PROGRESS
 from precede.checker.core.result import Counterexample, PropertyResult, RestrictionKind, Result
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.plan import describe_plan
@@ -39,6 +40,8 @@ def update_result(result: Result, samples: Samples) -> Result:
         old = by_name.get(found.property, PropertyResult(found.property, Verdict.VIOLATED))
         by_name[found.property] = replace(old, verdict=Verdict.VIOLATED, witness=witness, note="", empty=False)
         notes = (*result.notes, f"{found.property} is violated only beyond the bounds, in a sampled run")
+        if result.sending and found.property == SEND_PROGRESS.name:
+            result = replace(result, sending=result.sending._replace(blocked=True, explanation=found.explanation))
         return replace(result, properties=tuple(by_name.values()), shortest=False, notes=notes)
     if samples.stopped:
         stopped = samples.stopped + ", before all runs beyond the bound were sampled"

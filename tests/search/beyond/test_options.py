@@ -91,7 +91,9 @@ def test_a_model_for_one_size_holds_and_the_verdict_says_so(name):
 
 def test_a_model_that_refuses_sends_for_ever_must_say_so():
     assert check("finite.py:Window", sends=2).holds
-    assert check("finite.py:FixedLog", sends=2).startswith("violated: SendProgress")
+    result = check("finite.py:FixedLog", sends=2)
+    assert result.startswith("violated: SendProgress") and result.sending["blocked"]
+    assert "cannot send" in result.sending["explanation"]
     assert check(declare("finite.FixedLog", 'waives = ("SendProgress",)'), sends=2).holds
 
 
