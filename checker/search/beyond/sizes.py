@@ -3,6 +3,7 @@
 from collections import Counter
 from typing import NamedTuple
 
+from precede.checker.core.property_records import NO_NEEDLESS_DELAY
 from .subject import Subject
 
 USUAL_WORK = 6_000_000
@@ -15,7 +16,11 @@ OWN_CROWD_SHARE, OWN_MARK_SHARE = 3, 5
 MAX_OWN_SHARE = 40
 """The shares of a small number of the model, and of all of them together."""
 REFERENCE_SHARES = {(3, 0): 2, (4, 0): 2, (6, 0): 2, (12, 0): 2, (3, 16): 2, (2, 128): 4}
-"""By processes and mark: for the properties that a fast run cannot judge, if it can judge others."""
+"""By processes and mark: for the properties that a fast run cannot judge, if it can judge others.
+
+NoNeedlessDelay needs these runs too. A fast run sees a delay only if it offers the packet, whereas the reference offers
+all packets in transit in every state.
+"""
 WORK_PER_PROCESS, MAX_CROWD_WORK = 25_000, 2_000_000
 """More processes than usual add work, since each send costs more."""
 SMALL_MARK, MAX_MARK = 100, 2**17
@@ -47,7 +52,7 @@ def choose_sizes(subject: Subject, effort: float = 1, runs: int | None = None) -
         return []
     is_fast = bool(subject.fast_properties)
     shares = {(*size, is_fast): share for size, share in _share_usual_work(subject).items()}
-    if is_fast and subject.fast_properties != subject.properties:
+    if is_fast and (subject.fast_properties != subject.properties or NO_NEEDLESS_DELAY.name in subject.properties):
         shares |= {(*size, False): share for size, share in REFERENCE_SHARES.items()}
     work = {size: USUAL_WORK * share / sum(shares.values()) for size, share in shares.items()}
     for mark, more in _share_large_work(subject, MAX_MARK if is_fast else MAX_REFERENCE_MARK).items():
