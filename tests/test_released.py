@@ -9,12 +9,21 @@ import sys
 import pytest
 from pyarrow import parquet
 
-from precede import audit, replay
+from precede import audit, read_trace, replay
 from tests.common.support.released import RELEASED
 
 
 def test_a_trace_of_the_first_release_replays():
     assert replay(RELEASED / "trace.json").same
+
+
+def test_the_reasons_that_were_found_by_experiment_open():
+    blocked, undecided, operand = (
+        read_trace(RELEASED / f"{name}-trace.json").reasons[0] for name in ("blocked", "undecided", "operand")
+    )
+    assert blocked.kind == "blocked" and (41, "is skipped once") in [(one.line, one.value) for one in blocked.cures]
+    assert (undecided.is_undecided, blocked.is_undecided) == (True, False)
+    assert (operand.chain[0].role, operand.chain[0].line) == ("operand", 16)
 
 
 @pytest.mark.parametrize(
