@@ -8,8 +8,11 @@ import pytest
 from precede import check, prove
 from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants.network.sampling import observe_traffic
+from precede.checker.prover.trusted.smt import terms as smt
+from precede.checker.prover.trusted.smt.solver import is_valid
 from precede.checker.prover.trusted.symexec.errors import Unsupported
 from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
+from precede.checker.prover.trusted.symexec.loops.iteration_moves import OTHER_ENTRIES_STAY
 from tests.common.support.model_proofs import require_proof, sample_short_runs
 
 FILE = Path(__file__).parents[1] / "cases/prove/sender_queues.py"
@@ -82,6 +85,11 @@ KEY_TEST = """defaultdict(list)
     def send(self, node, message):
         return None if message.sender in node.queues else super().send(node, message)
 """
+SCAN = "for p in list(queue):\n                    if self"
+LIMITED_SCAN = """seen = []
+                for p in list(queue):
+                    seen.append(p)
+                    if len(seen) < 50 and self"""
 HEAD_TEST = "                while queue and self.is_ready(node, queue[0]):\n"
 
 
@@ -97,11 +105,43 @@ HEAD_TEST = "                while queue and self.is_ready(node, queue[0]):\n"
     ("ScannedDefaults", "defaultdict(list)", KEY_TEST, "keys of a defaultdict"),
     ("ScannedByNumber", "progress = False", "progress = False; number = 0", "has a value before"),
     ("ScannedLists", "          progress = True", "          progress = p.sender < 50", "in the last pass"),
+    ("ScannedLists", SCAN, LIMITED_SCAN, "made anew for each sender"),
 ], ids=[
     "break", "no copy", "code after", "code before", "endless", "last pass", "replaced", "keys", "target", "last scan",
+    "local list",
 ])  # fmt: skip
 def test_a_loop_over_the_queues_that_the_steps_would_not_cover_is_refused(name, old, new, message, tmp_path):
     problem = build_problem(write_mutant(tmp_path, name, old, new))
     traffic = observe_traffic(build_problem(f"{FILE}:{name}").calls.loaded, problem.bounds)
     with pytest.raises(Unsupported, match=rf"changed.py, line \d+: .*{message}"):
         translate_with_loops(problem.calls.model, "broadcast", traffic=traffic)
+
+
+ONE_READY = """
+    def receive(self, node, packet):
+        self.store(node, packet)
+        out, progress = [], True
+        while progress and TEST:
+            progress = False
+            for k, queue in node.queues.items():
+                for p in [p for t, p in queue.items() if t == 1 and k == node.vc[packet.to] + 1]:
+                    node.vc[packet.to] += 1
+                    out.append(p.message)
+                    progress = True
+        return Step(node, delivered=out)
+
+    def unused("""
+
+
+@pytest.mark.every_change
+@pytest.mark.parametrize(("test", "holds"), [("node.vc[packet.to] < 50", False), ("any(node.queues.values())", True)])
+def test_the_outer_test_must_stay_true_for_a_sender_that_becomes_ready_during_the_pass(test, holds, tmp_path):
+    """Only one entry is ready at a time. Python handles that of sender 51 without testing again, so a step must too."""
+    problem = build_problem(write_mutant(tmp_path, "ByNumber", "\n    def receive(", ONE_READY.replace("TEST", test)))
+    traffic = observe_traffic(build_problem(f"{FILE}:ByNumber").calls.loaded, problem.bounds)
+    (loop,) = translate_with_loops(problem.calls.model, "broadcast", traffic=traffic).loops
+    p, q = smt.fresh(smt.PROCESS), smt.fresh(smt.PROCESS)
+    same_rank = smt.and_(smt.le(smt.RANK(p), smt.RANK(q)), smt.le(smt.RANK(q), smt.RANK(p)))
+    ranks_differ = smt.forall([p, q], smt.implies(same_rank, smt.eq(p, q)))
+    stay = [one.formula for one in loop.obligations if one.text == OTHER_ENTRIES_STAY]
+    assert all(is_valid(smt.implies(ranks_differ, formula)) for formula in stay) == holds

@@ -79,8 +79,8 @@ class InnerLoops(Extension):
         self._outer_scope = outer.evaluator.scope
         self.scopes = [outer.evaluator.scope]
         """The scope of the function with the buffer loop, and that of each inner loop over entries."""
-        self.repeated_entries: Branch | None = None
-        """The entries of an inner loop that may handle more than one of them."""
+        self.repeated_entries: list[Branch] = []
+        """The entries of an inner loop that may handle more than one of them, and then those of its nested loop."""
         self._repeated_writes = range(0)
         """The positions in `heap.writes` of the changes that this loop makes."""
         self._first_site, self._first_write = outer.evaluator.heap.next_serial, len(outer.evaluator.heap.writes)
@@ -194,7 +194,7 @@ class InnerLoops(Extension):
         if not self._watch:
             return self._nested.execute(items)[0] if self._nested else None
         self._nested = self._nested or NestedLoop(self.evaluator, outer, node, watched)
-        return self._nested.try_out(items, self._watch.find_effect)
+        return self._nested.try_out(items, self._watch.find_effect, self._watch.start.first_site)
 
     def _note_assignment(self, watch: _Watch, node: ast.stmt) -> None:
         """If this statement of the inner loop assigns a watched variable, record under which condition it runs."""
@@ -261,7 +261,7 @@ class InnerLoops(Extension):
         self.iteration.guard = smt.without_conjunct(self.iteration.guard, any_effect)
         # If the inner loop may go on after an effect, each further entry is handled by another iteration.
         if repeats := not is_valid(smt.not_(smt.and_(effect.happens, effect.goes_on))):
-            self._prepare_repetition(node, source, entry, watched, effect.writes)
+            self._prepare_repetition(node, source, entry, watched, effect)
 
         # Now really execute the body, for an entry that has an effect. An `if` in it forks the path.
         self.iteration.guard = smt.and_(self.iteration.guard, entry.test, effect.happens)
@@ -280,35 +280,43 @@ class InnerLoops(Extension):
         return self.evaluator.execute_block(node.orelse)
 
     def _prepare_repetition(
-        self, node: ast.For, items: SymCollection, entry: Branch, watched: set[str], writes: list[Write]
+        self, node: ast.For, items: SymCollection, entry: Branch, watched: set[str], effect: _Effect
     ) -> None:
         """Check that each entry of an inner loop can be a step of its own, and set `repeated_entries`.
 
-        `entry`, `watched` and `writes` are those of the trial by `_find_effect`. Raises Unsupported.
+        `entry`, `watched` and `effect` are those of the trial by `_find_effect`. Raises Unsupported.
         """
         if _is_rewritten_search(node):
             raise Unsupported("skipping an entry changes something, and the search does not start again")
-        self._require_independence(node, items, {write.heap_var for write in writes if not self._is_lost_view(write)})
-        entries = self._list_repeated_senders(entry, writes) if self._senders else entry
-        self.repeated_entries = entries._replace(test=smt.and_(self.iteration.guard, entries.test))
+        written = {write.heap_var for write in effect.writes if not self._is_lost_view(write)}
+        self._require_independence(node, items, written)
+        if self._senders:
+            self.repeated_entries = self._list_repeated_senders(entry, effect)
+        else:
+            self.repeated_entries = [entry._replace(test=smt.and_(self.iteration.guard, entry.test))]
         # Python computes the outer loop's local variables once for all entries, but each step computes them anew. So
         # the inner body must not read them: they become unreadable, and a second trial raises if it does.
         local = [name for name in rebound_names(self.evaluator, *self.body) if name not in self.lasting]
         self.evaluator.scope.variables |= order_errors(self.evaluator, local)
         self._find_effect(node, entry, watched)
 
-    def _list_repeated_senders(self, sender: Branch, writes: list[Write]) -> Branch:
+    def _list_repeated_senders(self, sender: Branch, effect: _Effect) -> list[Branch]:
         """Return the iterations of a loop over the senders and of its nested loop, with the values that each reads.
 
         Python and the steps both see the present contents of a queue. So it only has to stay the same object, which it
         does if the loop changes nothing that holds the queues.
         """
-        memory = self.evaluator.memory
-        if any(self._is_queue(site) for write in writes for site in find_sites(memory.get(write.heap_var))):
+        memory, guard = self.evaluator.memory, self.iteration.guard
+        if any(self._is_queue(site) for write in effect.writes for site in find_sites(memory.get(write.heap_var))):
             raise Unsupported("the loop over the senders replaces or deletes a queue")
         self.repeats_senders = True
+        # Python goes on to each other sender, also to one that only this step gives something to do. A step for it
+        # needs the guard, which must therefore stay true, unless having something to do implies it.
+        is_implied = is_valid(smt.implies(smt.and_(sender.test, effect.happens), guard))
+        levels = [sender if is_implied else sender._replace(test=smt.and_(guard, sender.test))]
         if self._nested and (inner := self._nested.entries):
-            sender = Branch(sender.bound + inner.bound, inner.test, sym.tuple_of(sender.item, inner.item))
+            item = sym.tuple_of(sender.item, inner.item)
+            levels.append(Branch(sender.bound + inner.bound, smt.and_(guard, inner.test), item))
 
         def by_identity(value: Value, *_: object) -> Value:
             match sym.origins_of(value):
@@ -316,7 +324,7 @@ class InnerLoops(Extension):
                     return sym.tuple_of(*indexes)
             return map_parts(value, by_identity)
 
-        return Branch(sender.bound, assume_keys_read(sender.test), by_identity(sender.item))
+        return [Branch(one.bound, assume_keys_read(one.test), by_identity(one.item)) for one in levels]
 
     def _is_lost_view(self, write: Write) -> bool:
         """Return whether a change has only made a view unreadable, such as `d.items()`, that this iteration made."""

@@ -263,7 +263,7 @@ class LoopTranslator:
         move = Move((), iteration.guard, self.homes.state_with(iteration, iteration.end_values), packets, delivered)
         widen_shapes(self.protocol, [move])
         self.homes.require_no_duplicates(iteration, iteration.end_values)
-        if entries := iteration.inner_loops.repeated_entries:
+        for entries in iteration.inner_loops.repeated_entries:
             require_others_stay(iteration, entries, move.state)
         if iteration.inner_loops.repeats_senders and not iteration.continues:  # the rest of the pass would be no step
             raise Unsupported("the loop over the senders may handle an entry in the last pass of the outer loop")

@@ -12,7 +12,8 @@ effect is a step, and the buffer loop ends if no sender and no entry has one. Th
 
 - The code before the nested loop has no effect. Each step runs it again, so the proof must show that its conditions and
   its variables stay as they are (`entries`).
-- An iteration reads no variable of an earlier one, apart from those that the steps keep.
+- An iteration reads no variable of an earlier one, apart from those that the steps keep. Nor does it change an object
+  that the code before the nested loop has created, since each step creates that anew.
 - A `for` goes on after an entry without an effect, so a pass without an effect has tried all entries.
 - A `while` ends at an iteration without an effect, which would otherwise repeat for ever.
 - No code follows a nested loop that goes on after an effect, since Python would run that code only once.
@@ -32,6 +33,7 @@ from ..introspection.names import assigned_names
 from ..rewriting.while_rewriting import body_with_test
 from ..syntax.control_flow import join_jumps
 from ..values import Branch, SymCollection
+from ..values.heap import LOST
 from ..values.sites import heap_vars_of
 from .changed_variables import order_errors, rebound_names
 from .loop_sources import CHANGES_SOURCE
@@ -69,10 +71,11 @@ class NestedLoop:
         evaluator.scope.variables |= local
         return flow, goes_on, breaks
 
-    def try_out(self, items: SymCollection | None, find_effect: Callable[[], Term]) -> Flow:
+    def try_out(self, items: SymCollection | None, find_effect: Callable[[], Term], first_site: int) -> Flow:
         """Execute one iteration on trial, check the conditions above, and set `entries`. Raises Unsupported.
 
-        `find_effect` returns the condition that the trial of the outer loop has had an effect so far.
+        `find_effect` returns the condition that the trial of the outer loop has had an effect so far. The objects
+        of that trial have the sites from `first_site` on.
         """
         evaluator, before = self.evaluator, Checkpoint(self.evaluator)
         if find_effect() is not smt.FALSE:
@@ -83,6 +86,10 @@ class NestedLoop:
         values = [evaluator.scope.variables[name] for name in temporary]
         inputs = [evaluator.resolve(value) for value in values if not isinstance(value, Unsupported)]
         flow, goes_on, breaks = self.execute(items)
+        for write in before.writes_to_older_objects():
+            site = evaluator.heap.sites[write.heap_var]
+            if site.serial >= first_site and not (write.how == LOST and site.is_view):
+                raise Unsupported(f"the loop over a queue changes {site.name}, which is made anew for each sender")
 
         def holds(premise: Term, conclusion: Term) -> bool:
             return is_valid(smt.implies(smt.and_(evaluator.path, premise), conclusion))
