@@ -31,7 +31,8 @@ def ends_run(values: Array) -> Array:
 
 def index_in_run(ascending: Array) -> Array:
     """Return how many equal values stand before each: 0, 1, 0, 0, 1 for 3, 3, 4, 7, 7."""
-    return np.arange(len(ascending)) - np.searchsorted(ascending, ascending)
+    indices: Array = np.arange(len(ascending)) - np.searchsorted(ascending, ascending)
+    return indices
 
 
 def index_in_group(group: Array) -> Array:
@@ -93,7 +94,8 @@ def pair_keys(first: Array, second: Array) -> Array:
 
 def distinct_pairs(first: Array, second: Array) -> tuple[Array, Array]:
     """Return such pairs sorted and without repeats, again as two arrays."""
-    return np.divmod(np.sort(pc.unique(pair_keys(first, second)).to_numpy()), 1 << 32)
+    pairs: tuple[Array, Array] = np.divmod(np.sort(pc.unique(pair_keys(first, second)).to_numpy()), 1 << 32)
+    return pairs
 
 
 def accumulate_maxima(values: Array, group: Array, place: Array) -> Array:

@@ -111,6 +111,12 @@ def fit_lines(lines: Iterable[Cell], hang: int = 2, width: int | None = None) ->
     return fitted
 
 
+def fit_to_terminal(lines: Iterable[Cell]) -> list[Text]:
+    """Wrap the lines only for a terminal, which would break words."""
+    texts = [Text(line) if isinstance(line, str) else line for line in lines]
+    return fit_lines(texts) if sys.stdout and sys.stdout.isatty() else texts
+
+
 def _wrap_line(line: Text, width: int, hang: int) -> list[Text]:
     text = line.plain.lstrip()
     indent = min(len(line.plain) - len(text), width // 4)
@@ -155,8 +161,7 @@ def arrange_report(
     With a counterexample (`run`), the verdict and the run come first, and the notices follow the heading.
     """
     if not run:
-        lines = [Text(line) if isinstance(line, str) else line for line in (heading, *verdict, *summary)]
-        return fit_lines(lines) if sys.stdout and sys.stdout.isatty() else lines  # a terminal would break words
+        return fit_to_terminal([heading, *verdict, *summary])
     return [*fit_lines(verdict[:1]), *run, *fit_lines(["", heading, *verdict[1:], *summary])]
 
 

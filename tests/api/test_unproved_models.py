@@ -216,7 +216,5 @@ def test_a_pause_of_the_process_does_not_end_a_search(monkeypatch):
 
 def test_a_search_ends_when_its_processor_time_is_spent(monkeypatch):
     monkeypatch.setattr(default_check, "MAX_SECONDS", 0)
-    monkeypatch.setattr(Searches, "_search_guided_runs", lambda *_: None)
-    monkeypatch.setattr(Searches, "can_simulate", lambda _: False)
     theorem = prove(f"{CASES}/needle.py:Needle")
     assert theorem.exit_code == 150 and "only some of the runs of 3 processes with at most 4" in str(theorem)

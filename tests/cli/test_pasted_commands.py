@@ -88,9 +88,9 @@ def test_the_advice_of_an_audit_keeps_the_name_of_a_field(capsys) -> None:
 
 def test_the_command_that_shows_the_failure_of_a_program_runs_it_as_precede_did(capsys) -> None:
     Path("node.py").write_text("import sys\ninput()\nprint('no JSON', sys.argv[1:], flush=True)\n")
-    report = printed(capsys, "check", "--program", f"{shlex.quote(sys.executable)} node.py a;b $HOME")
+    report = printed(capsys, "check", "--program", f"{shlex.quote(sys.executable)} node.py a;b $NOT_SET")
     command = report.partition("To see it: ")[2]
-    assert "no JSON ['a;b', '$HOME']" in subprocess.run(["sh", "-c", command], capture_output=True, text=True).stdout
+    assert "no JSON ['a;b', '$NOT_SET']" in subprocess.run(["sh", "-c", command], capture_output=True, text=True).stdout
     os.unlink(shlex.split(command)[-1])
 
 

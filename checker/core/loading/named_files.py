@@ -126,8 +126,8 @@ def _explain_failure(path: Path, error: BaseException) -> str:
     if isinstance(error, SyntaxError) and os.path.isfile(error.filename or ""):
         return f"{error.filename}, line {error.lineno}: {format_exception(error)}"
     if isinstance(error, CallStopped):
-        frame, line = list_user_frames(error)[-1]
-        return f"{frame.f_code.co_filename}, line {line}: the file does not finish loading, and was {error}"
+        frame, number = list_user_frames(error)[-1]
+        return f"{frame.f_code.co_filename}, line {number}: the file does not finish loading, and was {error}"
     files = {record.file for record in RECORDS.values()}
     own = [frame for frame in traceback.extract_tb(error.__traceback__) if Path(frame.filename).resolve() in files]
     advice = "the file must run without errors"

@@ -11,7 +11,7 @@ from precede.checker.core.property_records import SEND_PROGRESS
 from precede.checker.core.result import Counterexample, PropertyResult, RestrictionKind, Result
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.plan import describe_plan
-from precede.checker.render.report import STYLES, fit_lines
+from precede.checker.render.report import STYLES, fit_lines, fit_to_terminal
 from precede.checker.support.verdicts import Verdict
 from ..outcome import CheckOutcome
 from .result import Samples
@@ -68,7 +68,7 @@ class SampledOutcome(CheckOutcome):
         if (trace := self.trace) is None:
             yield from super().lines()
             if not self.samples.stopped:
-                yield Text(self.samples.describe_coverage())
+                yield from fit_to_terminal(self.samples.describe_coverage().splitlines())
             return
         from precede.checker.render.run_report import counterexample_lines
 

@@ -45,7 +45,7 @@ FEW_ITEMS = 100
 _SEQUENCES = frozenset({list, tuple})
 
 type PlainReceipt = tuple[bytes, tuple[Message, ...]]
-"""The result of a *plain* call of `receive`, one step that transmits nothing: the key of its state, and its deliveries.
+"""The result of a plain call of `receive`, one step that transmits nothing: the key of its state, and its deliveries.
 
 Most calls of most searches are plain. They are made in a loop of their own, which halves their time.
 """
