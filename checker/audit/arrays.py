@@ -31,8 +31,7 @@ def ends_run(values: Array) -> Array:
 
 def index_in_run(ascending: Array) -> Array:
     """Return how many equal values stand before each: 0, 1, 0, 0, 1 for 3, 3, 4, 7, 7."""
-    indices: Array = np.arange(len(ascending)) - np.searchsorted(ascending, ascending)
-    return indices
+    return np.arange(len(ascending)) - np.searchsorted(ascending, ascending)
 
 
 def index_in_group(group: Array) -> Array:
@@ -94,8 +93,7 @@ def pair_keys(first: Array, second: Array) -> Array:
 
 def distinct_pairs(first: Array, second: Array) -> tuple[Array, Array]:
     """Return such pairs sorted and without repeats, again as two arrays."""
-    pairs: tuple[Array, Array] = np.divmod(np.sort(pc.unique(pair_keys(first, second)).to_numpy()), 1 << 32)
-    return pairs
+    return np.divmod(np.sort(pc.unique(pair_keys(first, second)).to_numpy()), 1 << 32)
 
 
 def accumulate_maxima(values: Array, group: Array, place: Array) -> Array:

@@ -93,7 +93,7 @@ def _draw_destinations(random: np.random.Generator, sender: Array, processes: in
     steps = np.sort(drawn, axis=1) + np.arange(max_dests)  # adding 0, 1, 2 ... makes sorted offsets distinct
     dests = (sender[:, None] + steps) % processes
     counts = random.integers(1, max_dests + 1, len(sender))
-    return np.asarray(np.where(np.arange(max_dests) < counts[:, None], dests, -1), np.int32)
+    return np.where(np.arange(max_dests) < counts[:, None], dests, -1).astype(np.int32)
 
 
 def _find_swaps(traffic: Traffic, sent: Array, delay: Array) -> tuple[Array, Array]:

@@ -319,4 +319,4 @@ def merge_events(sent: Floats, arrived: Floats) -> Ints:
     """Return `Schedule.events` for these times. At equal times, sends come first, then lower numbers."""
     time = np.concatenate([sent, arrived])
     codes = np.concatenate([np.arange(len(sent)), ~np.arange(len(arrived))])
-    return np.asarray(codes[np.argsort(time, kind="stable")], np.int64)
+    return codes[np.argsort(time, kind="stable")].astype(np.int64)

@@ -87,8 +87,7 @@ def split_threads(flow: CausalFlow, table: pa.Table, order: Order) -> CausalFlow
     thread = assign_threads(kind, flow.process[event], events.request[event])
     rows = run_steps(kind, thread, flow.is_send[event], order)
     # The message from a hub gets the number of its step, after those of the log.
-    from_hub, logged = len(flow.sender) + rows.step, flow.message[event[rows.step]]
-    message = np.where(rows.is_from_hub, from_hub, logged)
+    message = np.where(rows.is_from_hub, len(flow.sender) + rows.step, flow.message[event[rows.step]])
     sender, number = (np.append(column, np.ones(len(kind), np.int32)) for column in (flow.sender, flow.number))
     sender[message[rows.is_send]] = rows.process[rows.is_send]
     if order == "certain":

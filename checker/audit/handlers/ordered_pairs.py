@@ -80,7 +80,7 @@ def combine(first: Array, second: Array) -> Array:
         occurs = np.zeros(size, bool)
         occurs[pairs] = True
         return np.asarray(np.cumsum(occurs)[pairs] - 1)
-    return np.asarray(np.unique(pairs, return_inverse=True)[1])
+    return np.unique(pairs, return_inverse=True)[1]
 
 
 def renumber(values: Array) -> Array:
