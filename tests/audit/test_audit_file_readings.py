@@ -116,7 +116,8 @@ def is_true(condition, words, files):
 
 def follow_true_reading(words, files, report, rounds=1):
     """Return the report of a user who follows the printed command whose condition is true. It must ask no more."""
-    run([*words, "--json", str(report)])
+    if run([*words, "--json", str(report)]) == 2:
+        return {"exit_code": 2}
     printed = json.loads(report.read_text())
     assert rounds or not printed["readings"], words
     for reading in printed["readings"]:
@@ -174,7 +175,8 @@ def test_a_log_that_is_cut_at_random_never_gets_the_opposite_verdict(tmp_path):
             assert found in (3, expected), words  # only the user knows which of these files are one process
             stated = [f"--process={service}={path}" for service, path in zip(services, files, strict=True)]
             found = follow_true_reading([*words, *stated], files, folder / "report.json")["exit_code"]
-        assert found == expected or (found == 3 and "time" in without), words
+        is_unordered_table = "time" in without and "part-" in pattern  # its parts are refused without an order
+        assert found == expected or (found == 3 and "time" in without) or (found == 2 and is_unordered_table), words
 
     check()
 
