@@ -152,4 +152,4 @@ def test_the_reasons_of_the_lessons_have_names_and_the_test_itself():
     assert "the state of Bob would be the same if question had gone only to Bob." in third
     assert "ahead == 1 is false" in fifth and ".get(" not in fifth and "process " not in third + fifth
     switches = [join_reason(document) for document in ablation_documents(algorithms["numbered"], numbered)]
-    assert len(switches) == 3 and all("numbered.py:40" in one and "not recorded" not in one for one in switches)
+    assert len(switches) == 3 and all("numbered.py:38" in one and "not recorded" not in one for one in switches)
