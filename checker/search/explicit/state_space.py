@@ -63,6 +63,8 @@ MIN_PLAIN_CALLS, MAX_PLAIN_CALLS = 4, 256
 """The plain calls of `receive` in a row that repay their preparation, and the most that are prepared."""
 PAUSE_CALLS = 64
 """After fewer plain calls in a row, so many calls are made one by one."""
+NONE_SKIPPED = np.zeros((0, 0), np.uint8)
+"""In place of a mask of the sends that are left out, by sender and choice of destinations."""
 
 
 class InternalAnswers(NamedTuple):
@@ -278,16 +280,18 @@ class StateSpace(Storage):
         call_batches.cache_receive_results(self.receive_cache, wanted, np.array(values, np.int32))
         return True
 
-    def call_sends(self, senders: Array, interrupted: Interrupted, meanwhile: Meanwhile = do_nothing) -> bool:
+    def call_sends(
+        self, senders: Array, interrupted: Interrupted, meanwhile: Meanwhile = do_nothing, skipped: Array = NONE_SKIPPED
+    ) -> bool:
         """Like `call_receives`, for the sends of local states. `meanwhile` runs along with the calls, or before."""
-        batch = self._begin_sends(senders)
+        batch = self._begin_sends(senders, skipped)
         meanwhile()
         return self._finish_sends(batch, interrupted)
 
-    def _begin_sends(self, senders: Array) -> CallBatch:
+    def _begin_sends(self, senders: Array, skipped: Array = NONE_SKIPPED) -> CallBatch:
         wanted = np.zeros((len(senders) * self.choices.shape[1], SEND_COLUMNS), np.int32)
         self.send_cache = reserve_map(self.send_cache, len(wanted))
-        found = list_new_sends(self.kernel_tables, self.choices, self.send_cache, senders, wanted)
+        found = list_new_sends(self.kernel_tables, self.choices, self.send_cache, senders, skipped, wanted)
         return self.caller.begin(SEND, wanted[:found])
 
     def _finish_sends(self, batch: CallBatch, interrupted: Interrupted) -> bool:
@@ -446,12 +450,12 @@ class StateSpace(Storage):
         self._build_batch(work, incoming, run)
         return work.result
 
-    def build_sends(self, wanted: Array, run: KernelRunner = call) -> None:
+    def build_sends(self, wanted: Array, run: KernelRunner = call, skipped: Array = NONE_SKIPPED) -> None:
         """Build the send steps of these local states from cached calls; `run` is as in `build_receipts`."""
         width = self.choices.shape[1]
         work = new_step_batch(len(wanted) * width)
         scratch = np.zeros(SEND_COLUMNS, np.int32)
-        call_batches.prepare_sends(self.kernel_tables, self.choices, self.send_cache, wanted, work, scratch)
+        call_batches.prepare_sends(self.kernel_tables, self.choices, self.send_cache, wanted, skipped, work, scratch)
         self._build_batch(work, run=run)
         # Each local state gets `width` entries in a row, one for each choice of destinations, and keeps the first
         # index.

@@ -78,8 +78,10 @@ class BufferClosure(Closure):
     def _must_stop(self) -> bool:
         return self.may_miss_runs or super()._must_stop()  # then further rounds would be wasted
 
-    def _build_sends(self, senders: Array, others: Array, internal: InternalAnswers, run_kernel: KernelRunner) -> None:
-        super()._build_sends(senders, others, internal, run_kernel)
+    def _build_sends(
+        self, senders: Array, skipped: Array, others: Array, internal: InternalAnswers, run_kernel: KernelRunner
+    ) -> None:
+        super()._build_sends(senders, skipped, others, internal, run_kernel)
         self._note_steps(are_plain=are_plain_sends(self.space.kernel_tables, senders))
 
     def _inspect_receipts(self, pairs: Array, results: Array) -> None:

@@ -15,6 +15,7 @@ import numpy as np
 
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.support.thread_pool import ThreadPool
+from ..explicit.calls.parallel_calls import do_nothing
 from ..explicit.checks.property_monitors import PropertyMonitor
 from ..explicit.state_space import InternalAnswers, KernelRunner, StateSpace
 from ..explicit.states.enabled_actions import FIFO, UNORDERED
@@ -138,7 +139,6 @@ class Closure(BaseClosure):
         space = self.space
         self._grow_index()
         index_events(self.index, space.pasts, space.sends, *new.events)
-        self.symmetry.add_events(new.events)
         if self._index_locals(new.locals):
             self._late_packets = index_packets(self.index, space.kernel_tables, *new.packets, new.events.begin)
 
@@ -185,25 +185,32 @@ class Closure(BaseClosure):
         begin, end = new.locals
         senders = np.empty(end - begin, np.int32)
         senders = senders[: list_senders(space.kernel_tables, begin, end, senders)]  # it fills them in and counts them
-        # The index is filled while the workers make the first part of the calls.
-        first_part, *other_parts = np.array_split(senders, 1 + len(senders) * space.system.width // SENDS_PER_PART)
-        is_done = space.call_sends(first_part, self.watch.is_interrupted, meanwhile=partial(self._add_to_index, new))
-        if not is_done or self.watch.reason:
-            return None
-        for part in other_parts:
-            if self._must_stop() or not space.call_sends(part, self.watch.is_interrupted):
+        self.symmetry.hash_new_events()
+        skipped = self.symmetry.find_needless_sends(senders)
+        part_size = max(1, SENDS_PER_PART // space.system.width)
+        for first in range(0, max(1, len(senders)), part_size):
+            part = slice(first, first + part_size)
+            # The index is filled while the workers make the first part of the calls.
+            meanwhile = do_nothing if first else partial(self._add_to_index, new)
+            if first and self._must_stop():
                 return None
+            if not space.call_sends(senders[part], self.watch.is_interrupted, meanwhile, skipped[part]):
+                return None
+        if self.watch.reason:
+            return None
         others = senders[:0]  # the local states that are asked for internal steps
         if space.system.has_internal:
             others = np.arange(begin, end, dtype=np.int32)[self.index.locals.frontier[begin:end] != DROPPED]
         internal = space.call_internals(others, self.watch.is_interrupted)
-        return None if internal is None else partial(self._build_sends, senders, others, internal)
+        return None if internal is None else partial(self._build_sends, senders, skipped, others, internal)
 
-    def _build_sends(self, senders: Array, others: Array, internal: InternalAnswers, run_kernel: KernelRunner) -> None:
+    def _build_sends(
+        self, senders: Array, skipped: Array, others: Array, internal: InternalAnswers, run_kernel: KernelRunner
+    ) -> None:
         """Build and check the sends of the local states `senders`, and the internal steps of `others`."""
         space = self.space
         first_new = int(space.locals.size[0])
-        space.build_sends(senders, run_kernel)
+        space.build_sends(senders, run_kernel, skipped)
         has_steps = internal.every != NO_ANSWER
         others = others[has_steps]
         internal = internal.select(has_steps)

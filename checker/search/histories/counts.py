@@ -13,7 +13,7 @@ from ..explicit.event_counts import mark_events, weigh_evidence
 from ..explicit.storage.tables import Array
 from .base import BaseClosure
 from .closure import Closure
-from .symmetry import SymmetryBasis, hash_delivery_orbits
+from .symmetry import SymmetryBasis, hash_event_orbits
 
 UNREDUCED_COUNTS_NOTE = (
     "by symmetry: {:,} process states were kept; all counts are those of a search without symmetry, except that "
@@ -32,7 +32,9 @@ class ClosureCounts:
         self.notes: tuple[str, ...] = ()
         self._weights: Array | None = None
         """If the counts are computed back: for how many local states each one stands."""
+        self._packet_weights: Array | None = None
         if isinstance(closure, Closure) and closure.symmetry.basis is SymmetryBasis.ESTABLISHED:
+            self._packet_weights = closure.symmetry.weigh_packets()
             self._weights, self.pairs = closure.weigh_locals(), closure.symmetry.unreduced_pairs
             self.notes = (UNREDUCED_COUNTS_NOTE.format(closure.local_states),)
         elif isinstance(closure, Closure) and closure.symmetry.basis:
@@ -49,17 +51,26 @@ class ClosureCounts:
         """Count the local states that a mask selects."""
         return int(np.count_nonzero(mask) if self._weights is None else self._weights[mask].sum())
 
+    @property
+    def packets(self) -> int:
+        """The number of packets."""
+        packets = self.closure.space.packets
+        return self.count_packets_in(packets.reached[: int(packets.size[0])] != 0)
+
+    def count_packets_in(self, mask: Array) -> int:
+        """Count the packets that a mask selects."""
+        return int(np.count_nonzero(mask) if self._packet_weights is None else self._packet_weights[mask].sum())
+
     def weigh_evidence(self, results: Results, properties: Properties) -> tuple[Results, EventCounts]:
         """Return the verdicts, with "incomplete" for those that nothing has put to the test, and the events."""
         closure, space = self.closure, self.closure.space
         if self._weights is None:
             return weigh_evidence(results, properties, closure.monitor, closure.retained)
-        # Weigh the evidence of all renamings. Sends and packets are never reduced.
+        # Weigh the evidence of all renamings.
         assert isinstance(closure, Closure)
         sends, deliveries = _count_sends_and_deliveries(closure)
         events = EventCounts(sends=sends, deliveries=deliveries, steps=max(0, self.local_states - space.processes))
-        packets = int(np.count_nonzero(space.packets.reached[: int(space.packets.size[0])]))
-        evidence = {MINIMALITY.name: Evidence(self.local_states + packets)}
+        evidence = {MINIMALITY.name: Evidence(self.local_states + self.packets)}
         return tuple(downgrade_vacuous(results, properties, events, space.calls.model, evidence)), events
 
 
@@ -69,8 +80,14 @@ def _count_sends_and_deliveries(closure: Closure) -> tuple[int, int]:
     sent, delivered = np.zeros(count, np.uint8), np.zeros((count, space.processes), np.uint8)
     pasts = space.locals.past[: int(space.locals.size[0])]
     mark_events(pasts, space.pasts, space.sends, space.per_process, sent, delivered)
-    pairs = np.flatnonzero(delivered)
+    events = np.flatnonzero(sent[1:]) + 1
+    sends = events * space.processes + space.sends.sender[events]
+    return _count_renamings(closure, sends), _count_renamings(closure, np.flatnonzero(delivered))
+
+
+def _count_renamings(closure: Closure, pairs: Array) -> int:
+    """Return the total size of the orbits of these pairs, each of which is `event * processes + process`."""
     hashes, sizes = np.zeros(len(pairs), np.uint64), np.zeros(len(pairs), np.int64)
-    hash_delivery_orbits(closure.symmetry.tables, pairs, hashes, sizes)
+    hash_event_orbits(closure.symmetry.tables, pairs, hashes, sizes)
     _, one_of_each_orbit = np.unique(hashes, return_index=True)
-    return int(np.count_nonzero(sent[1:])), int(sizes[one_of_each_orbit].sum())
+    return int(sizes[one_of_each_orbit].sum())

@@ -9,8 +9,6 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
-import numpy as np
-
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.loading.digest import model_result_fields
@@ -266,10 +264,10 @@ class HistoriesCheck:
         space = counts.closure.space
         by_part: dict[str, int | None] = {}
         for part, bit in MINIMALITY_PARTS.items():
-            if part.endswith("states"):  # under symmetry, a local state stands for several
+            if part.endswith("states"):
                 by_part[part] = counts.count_locals_in(_find_violating(space.locals, bit))
             else:
-                by_part[part] = int(np.count_nonzero(_find_violating(space.packets, bit)))
+                by_part[part] = counts.count_packets_in(_find_violating(space.packets, bit))
         return by_part
 
 
@@ -348,7 +346,7 @@ def explore_histories(
             transitions=None,
             depth=None,
             local_states=counts.local_states + crashed_states,
-            packets=int(np.count_nonzero(space.packets.reached[: int(space.packets.size[0])])),
+            packets=counts.packets,
             seconds=watch.seconds,
             peak_memory_bytes=peak_memory(),
             labels=labels,

@@ -18,6 +18,7 @@ from ..explicit.storage.allocation import commit_entry
 from ..explicit.storage.hashing import find_free_slot, mix
 from ..explicit.storage.tables import Pasts, Sends, SpaceTables
 from .compatibility import can_coexist
+from .past_sizes import count_known_sends
 from .symmetry import Symmetry, count_represented, is_in_sample
 from .tables import CHECK_ONLY, SATURATED, Cells, Frontiers, Index, add_member
 from .transmission_tables import TransmissionTables
@@ -137,15 +138,6 @@ def link_coexisting(
             add_cell(index.cells, events.told, event, new)
             events.length[event] += 1
             event = events.previous[event]
-
-
-@kernel
-def count_known_sends(numbers: Int32s, newest: Int32s) -> int:
-    """Return the number of known sends, given the newest known send of each process."""
-    total = 0
-    for event in newest:
-        total += numbers[event]
-    return total
 
 
 @kernel

@@ -4,7 +4,7 @@
 
 import numpy as np
 
-from precede.checker.support.native.arrays import Word
+from precede.checker.support.native.arrays import Int32s, Word
 from precede.checker.support.native.kernels import kernel
 from ..explicit.steps.abstraction_levels import FULL
 from ..explicit.storage.tables import Packets, Pasts, Sends, SpaceTables
@@ -27,6 +27,15 @@ def count_deliveries(pasts: Pasts, past: int) -> int:
     for word in range(pasts.own.shape[1]):
         count += popcount(pasts.own[past, word])
     return count
+
+
+@kernel
+def count_known_sends(numbers: Int32s, newest: Int32s) -> int:
+    """Return the number of known sends, given the newest known send of each process."""
+    total = 0
+    for event in newest:
+        total += numbers[event]
+    return total
 
 
 @kernel

@@ -2,7 +2,8 @@
 
 "2 knows that 3 wrote to 2" and "1 knows that 2 wrote to 1" are frontiers of one orbit. If the model treats all
 processes alike, one of them is enough. Only frontiers that know as many sends as the bound allows are reduced: they
-cannot send, so no other state depends on them.
+cannot send, so no other state depends on them. A *last send* is one whose sender knows of all other sends. It is
+skipped if it leads only to frontiers that are dropped.
 
 The frontier that represents an orbit belongs to process 1, and has the other processes sorted by their number of known
 sends, with a hash to break ties. So the chosen frontiers resemble each other, and share many model calls.
@@ -19,13 +20,14 @@ from typing import NamedTuple
 
 import numpy as np
 
-from precede.checker.support.native.arrays import Int32s, Int64s, Word, Words
+from precede.checker.support.native.arrays import Bytes, Int32s, Int64s, Word, Words
 from precede.checker.support.native.kernels import kernel
 from ..explicit import symmetry as state_symmetry
 from ..explicit.steps.abstraction_levels import LIGHT, previous_send
-from ..explicit.steps.causal_pasts import has_bit
+from ..explicit.steps.causal_pasts import has_bit, is_addressed
 from ..explicit.storage.hashing import mix
 from ..explicit.storage.tables import Sends, SpaceTables
+from .past_sizes import count_known_sends
 from .tables import SATURATED, Frontiers, LocalEntries
 
 MAX_PROCESSES = state_symmetry.MAX_PROCESSES
@@ -110,18 +112,21 @@ def hash_event(space: SpaceTables, symmetry: Symmetry, which: int, event: int) -
 
 
 @kernel
+def hash_renamings(space: SpaceTables, symmetry: Symmetry, event: int) -> None:
+    """Store the hashes of an event under all permutations."""
+    alike = np.uint64(0)
+    for which in range(len(symmetry.names)):
+        symmetry.codes[which, event] = hash_event(space, symmetry, which, event)
+        alike += mix(np.uint64(30), symmetry.codes[which, event])
+    symmetry.alike[event] = alike
+
+
+@kernel
 def hash_events(space: SpaceTables, symmetry: Symmetry, begin: int, end: int) -> None:
-    """Store the hashes, under all permutations, of the representatives among the events `begin` to `end - 1`."""
-    names, codes = symmetry.names, symmetry.codes
-    if len(names) == 0:
-        return
+    """Store the hashes of the representatives among the events `begin` to `end - 1`."""
     for event in range(begin, end):
         if space.sends.known_as[event] == event:
-            alike = np.uint64(0)
-            for which in range(len(names)):
-                codes[which, event] = hash_event(space, symmetry, which, event)
-                alike += mix(np.uint64(30), codes[which, event])
-            symmetry.alike[event] = alike
+            hash_renamings(space, symmetry, event)
 
 
 @kernel
@@ -185,13 +190,18 @@ def is_in_sample(symmetry: Symmetry, owner: int, newest: Int32s) -> bool:
 
 
 @kernel
+def is_dropped(symmetry: Symmetry, sends: Sends, owner: int, newest: Int32s) -> bool:
+    """Return whether a frontier that knows all sends is no representative, and is not needed for the symmetry test."""
+    return count_represented(symmetry, sends, owner, newest) == 0 and not is_in_sample(symmetry, owner, newest)
+
+
+@kernel
 def is_pruned(
     symmetry: Symmetry, frontiers: Frontiers, frontier: int, other: int, event: int, sends: Sends, scratch: Int32s
 ) -> bool:
     """Return whether symmetry reduction drops the result when `frontier` receives `event`, sent from `other`.
 
-    It does if the new frontier knows all sends, is no representative and is not needed for the symmetry test. `scratch`
-    has one entry for each process.
+    `scratch` has one entry for each process.
     """
     if len(symmetry.names) == 0:
         return False
@@ -203,12 +213,69 @@ def is_pruned(
             theirs = sends.known_as[event]
         scratch[process] = theirs if sends.number[theirs] > sends.number[mine] else mine
         known_sends += sends.number[scratch[process]]
-    owner = frontiers.owner[frontier]
-    return (
-        known_sends == symmetry.most_sends
-        and count_represented(symmetry, sends, owner, scratch) == 0
-        and not is_in_sample(symmetry, owner, scratch)
-    )
+    return known_sends == symmetry.most_sends and is_dropped(symmetry, sends, frontiers.owner[frontier], scratch)
+
+
+@kernel
+def has_last_send(symmetry: Symmetry, space: SpaceTables, past: int) -> bool:
+    """Return whether the next send from this past is a last send."""
+    return count_known_sends(space.sends.number, space.pasts.newest[past]) == symmetry.most_sends - 1
+
+
+@kernel
+def write_frontier_after(space: SpaceTables, event: int, newest: Int32s) -> None:
+    """Write into `newest` the sends that the sender of `event` knows just after it."""
+    for process in range(len(newest)):
+        newest[process] = space.pasts.newest[space.sends.past[event], process]
+    newest[space.sends.sender[event]] = space.sends.known_as[event]
+
+
+@kernel
+def is_needless_send(symmetry: Symmetry, space: SpaceTables, event: int, scratch: Int32s) -> bool:
+    """Return whether a last send leads only to dropped frontiers: those of its sender and of its destinations."""
+    sends = space.sends
+    write_frontier_after(space, event, scratch)  # a receiver knows the same afterwards, since there is no other send
+    for owner in range(len(scratch)):
+        learns = owner == sends.sender[event] or is_addressed(space.rules, sends, event, owner)
+        if learns and not is_dropped(symmetry, sends, owner, scratch):
+            return False
+    return True
+
+
+@kernel
+def mark_needless_sends(
+    symmetry: Symmetry, space: SpaceTables, senders: Int32s, choices: Int32s, skipped: Bytes, scratch: Int32s
+) -> None:
+    """Set `skipped[index, choice]` for the needless last sends of the local states `senders`.
+
+    The entry after the last send event stands for each of them in turn, and must exist.
+    """
+    pasts, sends = space.pasts, space.sends
+    event = sends.size[0]
+    sends.known_as[event] = event
+    for index in range(len(senders)):
+        past = space.locals.past[senders[index]]
+        if not has_last_send(symmetry, space, past):
+            continue
+        sender = pasts.owner[past]
+        sends.past[event] = past
+        sends.sender[event] = sender
+        sends.number[event] = sends.number[pasts.newest[past, sender]] + 1
+        for choice in range(choices.shape[1]):
+            if choices[sender, choice] >= 0:
+                sends.dests[event] = choices[sender, choice]
+                hash_renamings(space, symmetry, event)
+                skipped[index, choice] = 1 if is_needless_send(symmetry, space, event, scratch) else 0
+
+
+@kernel
+def weigh_packets(symmetry: Symmetry, space: SpaceTables, weights: Int32s, scratch: Int32s) -> None:
+    """For each packet of a last send, write into `weights` for how many packets it stands."""
+    for packet in range(1, len(weights)):
+        event = space.packets.event[packet]
+        if has_last_send(symmetry, space, space.sends.past[event]):
+            write_frontier_after(space, event, scratch)
+            weights[packet] = count_represented(symmetry, space.sends, space.packets.to[packet], scratch)
 
 
 @kernel
@@ -224,14 +291,14 @@ def weigh_locals(symmetry: Symmetry, space: SpaceTables, entries: LocalEntries, 
 
 
 @kernel
-def hash_delivery_orbits(symmetry: Symmetry, pairs: Int64s, hashes: Words, sizes: Int64s) -> None:
-    """Write the hash and the size of the orbit of each delivery, which is given as `event * processes + receiver`."""
+def hash_event_orbits(symmetry: Symmetry, pairs: Int64s, hashes: Words, sizes: Int64s) -> None:
+    """Write the hash and the size of the orbit of each event at a process, given as `event * processes + process`."""
     names, codes = symmetry.names, symmetry.codes
     for index in range(len(pairs)):
-        event, receiver = pairs[index] // names.shape[1], pairs[index] % names.shape[1]
+        event, process = pairs[index] // names.shape[1], pairs[index] % names.shape[1]
         fixing_permutations = 0
         for which in range(len(names)):
-            hashes[index] += mix(mix(np.uint64(34), codes[which, event]), names[which, receiver])
-            if codes[which, event] == codes[0, event] and names[which, receiver] == receiver:
+            hashes[index] += mix(mix(np.uint64(34), codes[which, event]), names[which, process])
+            if codes[which, event] == codes[0, event] and names[which, process] == process:
                 fixing_permutations += 1
         sizes[index] = len(names) // fixing_permutations

@@ -14,7 +14,8 @@ import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Int64s, Word, Words
 from precede.checker.support.native.kernels import kernel
-from ..explicit.state_space import StateSpace
+from ..explicit.state_space import NONE_SKIPPED, StateSpace
+from ..explicit.storage.allocation import reserve
 from ..explicit.storage.hashing import mix
 from ..explicit.storage.tables import Array, LocalStates, LocalSteps, Pasts, SpaceTables
 from .past_sizes import newest_known_send
@@ -22,17 +23,20 @@ from .symmetry import (
     Symmetry,
     SymmetryBasis,
     count_represented,
+    has_last_send,
     hash_events,
     hash_frontier,
     hash_messages,
     hash_orbit,
     is_in_sample,
+    mark_needless_sends,
     new_symmetry,
     permute_set,
     reserve_symmetry,
     weigh_locals,
+    weigh_packets,
 )
-from .tables import CHECK_ONLY, DROPPED, END, Frontiers, Index, LocalEntries, Span, first_member, next_member
+from .tables import CHECK_ONLY, DROPPED, END, Frontiers, Index, LocalEntries, first_member, next_member
 
 EVERY_ORBIT = 1
 """The value of `one_in` that checks symmetry on every orbit."""
@@ -65,6 +69,7 @@ class SymmetryReduction:
         factor = ESTABLISHED_SAMPLING_FACTOR if basis is SymmetryBasis.ESTABLISHED else SAMPLING_FACTOR
         self._checksums = new_checksums(self.tables, space.processes, factor)
         self._tested_pairs = 0
+        self._hashed_events = 1  # event 0 means "none"
         self.unreduced_pairs = 0
         """The number of pairs of a local state and a packet that a search without the reduction would have tried."""
 
@@ -83,16 +88,29 @@ class SymmetryReduction:
         self.tables = self.tables._replace(one_in=self._checksums.one_in)
         drop_unsampled(index.locals, self.tables, self._space.pasts, self._space.locals)
 
-    def add_events(self, events: Span) -> None:
-        """Hash new send events under all permutations."""
-        self.tables = reserve_symmetry(self.tables, events.end)
-        hash_events(self._space.kernel_tables, self.tables, *events)
+    def hash_new_events(self) -> None:
+        """Hash all send events so far under all permutations, and keep room for one more."""
+        if self.basis:
+            end = int(self._space.sends.size[0])
+            self.tables = reserve_symmetry(self.tables, end + 1)
+            hash_events(self._space.kernel_tables, self.tables, self._hashed_events, end)
+            self._hashed_events = end
+
+    def find_needless_sends(self, senders: Array) -> Array:
+        """Return a mask of the sends to skip, by sender and choice. Only the source can justify that."""
+        if self.basis is not SymmetryBasis.ESTABLISHED:
+            return NONE_SKIPPED
+        space = self._space
+        reserve(space.sends, 1)
+        skipped = np.zeros((len(senders), space.system.width), np.uint8)
+        mark_needless_sends(self.tables, space.kernel_tables, senders, space.choices, skipped, self._checksums.newest)
+        return skipped
 
     def add_sends(self, senders: Array) -> None:
         """Add the sends of these local states to the test."""
         if self.basis:
-            space = self._space
-            checksum_sends(self._checksums, self.tables, space.kernel_tables, senders, space.choices)
+            space, skips = self._space, self.basis is SymmetryBasis.ESTABLISHED
+            checksum_sends(self._checksums, self.tables, space.kernel_tables, senders, space.choices, skips)
 
     def add_receipts(self, pairs: Array, results: Array) -> int:
         """Add the receipts of these pairs to the test. Return how many of them were computed only for it."""
@@ -118,6 +136,13 @@ class SymmetryReduction:
         """Return for how many local states each one stands; 1 for those after the first `indexed`."""
         weights = np.ones(int(self._space.locals.size[0]), np.int32)
         weigh_locals(self.tables, self._space.kernel_tables, index.locals, weights[:indexed])
+        return weights
+
+    def weigh_packets(self) -> Array:
+        """Return for how many packets each one stands, if needless sends were skipped."""
+        self.hash_new_events()
+        weights = np.ones(int(self._space.packets.size[0]), np.int32)
+        weigh_packets(self.tables, self._space.kernel_tables, weights, self._checksums.newest)
         return weights
 
     @property
@@ -224,12 +249,14 @@ def checksum_receipts(
 
 @kernel
 def checksum_sends(
-    checksums: Checksums, symmetry: Symmetry, space: SpaceTables, wanted: Int32s, choices: Int32s
+    checksums: Checksums, symmetry: Symmetry, space: SpaceTables, wanted: Int32s, choices: Int32s, skips: bool
 ) -> None:
-    """Add the sends of local states to the checksums. Symmetry never drops a state that can send."""
+    """Add the sends of local states to the checksums. If the search `skips` last sends, only their receipts count."""
     pasts, locals = space.pasts, space.locals
     for local in wanted:
         past = locals.past[local]
+        if skips and has_last_send(symmetry, space, past):
+            continue
         hash_local(checksums, symmetry, pasts, space.rules.per_process, past)
         for choice in range(choices.shape[1]):
             dests = choices[pasts.owner[past], choice]

@@ -10,7 +10,7 @@ call. `StateSpace` takes each batch of receipts or sends through three stages:
 
 # mypy: disable-error-code="no-any-return"
 
-from precede.checker.support.native.arrays import Int32s, Word
+from precede.checker.support.native.arrays import Bytes, Int32s, Word
 from precede.checker.support.native.kernels import inlined, kernel, prefetch
 from ..steps.causal_pasts import is_addressed, is_deliverable, is_delivered
 from ..steps.local_steps import RECEIVING, SENDING, WAITS, WAITS_NEEDLESSLY
@@ -128,8 +128,10 @@ def get_send_arguments(space: SpaceTables, local: int, choice: int) -> tuple[int
 
 
 @inlined
-def is_possible_send(call: Int32s, choices: Int32s) -> bool:
-    """Return whether the process is live, and the choice is not padding."""
+def is_wanted_send(call: Int32s, choices: Int32s, skipped: Bytes, place: int) -> bool:
+    """Return whether the process is live, the choice is not padding, and the sender at `place` does not skip it."""
+    if len(skipped) > 0 and skipped[place, call[CHOICE]] != 0:
+        return False
     return call[MODEL] != CRASHED_ID and choices[call[OWNER], call[CHOICE]] >= 0
 
 
@@ -146,14 +148,16 @@ def fits_send_key(max_earlier: int, choices: Int32s) -> bool:
 
 
 @kernel
-def list_new_sends(space: SpaceTables, choices: Int32s, cache: IntMap, senders: Int32s, calls: Int32s) -> int:
+def list_new_sends(
+    space: SpaceTables, choices: Int32s, cache: IntMap, senders: Int32s, skipped: Bytes, calls: Int32s
+) -> int:
     """Write into `calls` the distinct uncached calls for all sends of these local states; return their number."""
     found = 0
-    for local in senders:
+    for place in range(len(senders)):
         for choice in range(choices.shape[1]):
             call = calls[found]  # the next free row, which is kept only if the call is new
-            describe_send(space, local, choice, call)
-            if is_possible_send(call, choices) and add_key(cache, send_key(call, choices), NO_ANSWER):
+            describe_send(space, senders[place], choice, call)
+            if is_wanted_send(call, choices, skipped, place) and add_key(cache, send_key(call, choices), NO_ANSWER):
                 found += 1
     return found
 
@@ -167,18 +171,18 @@ def cache_send_results(cache: IntMap, choices: Int32s, calls: Int32s, answers: I
 
 @kernel
 def prepare_sends(
-    space: SpaceTables, choices: Int32s, cache: IntMap, senders: Int32s, work: StepBatch, call: Int32s
+    space: SpaceTables, choices: Int32s, cache: IntMap, senders: Int32s, skipped: Bytes, work: StepBatch, call: Int32s
 ) -> None:
     """Fill `work` with the sends of these local states, one entry for each choice. `call` is scratch space."""
     index = 0
-    for local in senders:
+    for place in range(len(senders)):
         for choice in range(choices.shape[1]):
-            describe_send(space, local, choice, call)
-            work.local[index] = local
+            describe_send(space, senders[place], choice, call)
+            work.local[index] = senders[place]
             work.kind[index] = SENDING
             work.dests[index] = choices[call[OWNER], choice]
             work.answer[index] = NO_ANSWER
             work.result[index] = WAITS  # until a step is built
-            if is_possible_send(call, choices):
+            if is_wanted_send(call, choices, skipped, place):
                 work.answer[index] = get_value(cache, send_key(call, choices))
             index += 1
