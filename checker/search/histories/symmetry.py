@@ -6,7 +6,8 @@ cannot send, so no other state depends on them. A *last send* is one whose sende
 skipped if it leads only to frontiers that are dropped.
 
 The frontier that represents an orbit belongs to process 1, and has the other processes sorted by their number of known
-sends, with a hash to break ties. So the chosen frontiers resemble each other, and share many model calls.
+sends, with hashes to break ties: first of the destinations alone, and then of the whole pasts. So the chosen frontiers
+resemble each other, and share many model calls.
 
 Each kind of hash starts from a small constant of its own, so that different things do not get equal hashes. Terms are
 added up where their order must not matter, since a permutation changes that order.
@@ -47,6 +48,7 @@ class Symmetry(NamedTuple):
 
     names: Int64s  # [which, p]: the new name of process p. The identity is first; empty without symmetry
     codes: Words  # [which, e]: the hash of send event e after that permutation
+    light_codes: Words  # the same for what light pasts keep of the event
     alike: Words  # [e]: a hash that all permutations of e share
     most_sends: int  # the bound on sends
     one_in: int  # one orbit in this many stays unreduced for the test; 0 without symmetry
@@ -55,19 +57,17 @@ class Symmetry(NamedTuple):
 def new_symmetry(processes: int, max_sends: int, one_in: int) -> Symmetry:
     """Return the tables for all permutations; one orbit in `one_in` stays unreduced. 0 switches symmetry off."""
     names = np.array(list(permutations(range(processes))) if one_in else [], np.int64).reshape(-1, processes)
-    return Symmetry(names, np.zeros((len(names), 256), np.uint64), np.zeros(256, np.uint64), max_sends, one_in)
+    codes, light_codes = (np.zeros((len(names), 256), np.uint64) for _ in range(2))
+    return Symmetry(names, codes, light_codes, np.zeros(256, np.uint64), max_sends, one_in)
 
 
 def reserve_symmetry(symmetry: Symmetry, events: int) -> Symmetry:
     """Return the tables with capacity for the hashes of `events` events."""
-    old = symmetry.codes
-    if len(symmetry.names) == 0 or events <= old.shape[1]:
+    if events <= len(symmetry.alike):
         return symmetry
-    codes = np.zeros((len(old), events + events // 2), np.uint64)
-    codes[:, : old.shape[1]] = old
-    alike = np.zeros(codes.shape[1], np.uint64)
-    alike[: len(symmetry.alike)] = symmetry.alike
-    return symmetry._replace(codes=codes, alike=alike)
+    extra = events + events // 2 - len(symmetry.alike)
+    codes, light_codes = (np.pad(old, ((0, 0), (0, extra))) for old in (symmetry.codes, symmetry.light_codes))
+    return symmetry._replace(codes=codes, light_codes=light_codes, alike=np.pad(symmetry.alike, (0, extra)))
 
 
 @kernel
@@ -92,21 +92,26 @@ def hash_messages(words: Words, processes: int, per_process: int, renaming: Int6
 
 
 @kernel
+def hash_light_event(space: SpaceTables, symmetry: Symmetry, which: int, event: int) -> Word:
+    """Hash the sender and the destinations of an event, and of the sender's earlier ones, under a permutation."""
+    sends, renaming = space.sends, symmetry.names[which]
+    dests = permute_set(space.rules.dest_bits[sends.dests[event]], renaming)
+    digest = mix(mix(np.uint64(21), renaming[sends.sender[event]]), dests)
+    return mix(digest, symmetry.light_codes[which, previous_send(space.pasts, sends, event)])
+
+
+@kernel
 def hash_event(space: SpaceTables, symmetry: Symmetry, which: int, event: int) -> Word:
-    """Hash an event under a permutation, from the hashes of the events that its abstracted past knows."""
+    """Hash an event under a permutation, from its light hash and those of the events that its past knows."""
     pasts, sends, codes, renaming = space.pasts, space.sends, symmetry.codes, symmetry.names[which]
-    past, dests = sends.past[event], space.rules.dest_bits[sends.dests[event]]
-    digest = mix(mix(np.uint64(21), renaming[sends.sender[event]]), permute_set(dests, renaming))
-    earlier = previous_send(pasts, sends, event)
-    digest = mix(digest, codes[which, earlier] if earlier > 0 else np.uint64(0))
-    # Light pasts keep only the sender, the destinations and the previous send. Full ones add all that it knew.
+    past, digest = sends.past[event], symmetry.light_codes[which, event]
     if sends.level[0] == LIGHT:
         return digest
     processes = len(renaming)
     digest = mix(digest, hash_messages(pasts.own[past], processes, space.rules.per_process, renaming, np.uint64(22)))
     for process in range(processes):
         newest = pasts.newest[past, process]
-        if newest > 0 and process != sends.sender[event]:
+        if newest > 0:
             digest += mix(mix(np.uint64(23), renaming[process]), codes[which, newest])
     return mix(np.uint64(26), digest)
 
@@ -116,6 +121,7 @@ def hash_renamings(space: SpaceTables, symmetry: Symmetry, event: int) -> None:
     """Store the hashes of an event under all permutations."""
     alike = np.uint64(0)
     for which in range(len(symmetry.names)):
+        symmetry.light_codes[which, event] = hash_light_event(space, symmetry, which, event)
         symmetry.codes[which, event] = hash_event(space, symmetry, which, event)
         alike += mix(np.uint64(30), symmetry.codes[which, event])
     symmetry.alike[event] = alike
@@ -149,12 +155,21 @@ def keeps_numbers(sends: Sends, renaming: Int64s, newest: Int32s) -> bool:
 
 
 @kernel
+def compare_renamed(codes: Words, which: int, names: Int64s, newest: Int32s) -> int:
+    """Return -1, 0 or 1 as a permutation lowers, keeps or raises the hash of a frontier of the first process."""
+    own, renamed = hash_frontier(codes, 0, names[0], 0, newest), hash_frontier(codes, which, names[which], 0, newest)
+    if renamed == own:
+        return 0
+    return -1 if renamed < own else 1
+
+
+@kernel
 def count_represented(symmetry: Symmetry, sends: Sends, owner: int, newest: Int32s) -> int:
     """Return the size of a frontier's orbit if the frontier is its representative, and else 0.
 
     If two hashes collide, an orbit may get a second representative, but never none.
     """
-    codes, names = symmetry.codes, symmetry.names
+    names = symmetry.names
     if len(names) == 0:
         return 1
     if owner != 0:
@@ -162,14 +177,15 @@ def count_represented(symmetry: Symmetry, sends: Sends, owner: int, newest: Int3
     for process in range(2, len(newest)):
         if sends.number[newest[process]] > sends.number[newest[process - 1]]:
             return 0
-    own_hash = hash_frontier(codes, 0, names[0], owner, newest)
     fixing_permutations = 1
     for which in range(1, len(names) // len(newest)):  # those that leave the first process in its place
         if keeps_numbers(sends, names[which], newest):
-            other_hash = hash_frontier(codes, which, names[which], owner, newest)
-            if other_hash < own_hash:
+            order = compare_renamed(symmetry.light_codes, which, names, newest)
+            if order == 0:
+                order = compare_renamed(symmetry.codes, which, names, newest)
+            if order < 0:
                 return 0
-            if other_hash == own_hash:
+            if order == 0:
                 fixing_permutations += 1
     return len(names) // fixing_permutations  # the orbit-stabiliser theorem
 
