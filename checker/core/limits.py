@@ -25,7 +25,14 @@ from precede.checker.support.notebook_cells import name_source
 from precede.checker.support.portable import current_memory, processor_seconds, worker_count
 from precede.checker.support.progress import Progress, counted
 from precede.checker.support.signals import Deadline, deadline, every_cpu_seconds, on_interrupt
-from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason, is_interrupt, time_is_up
+from precede.checker.support.stop_reason import (
+    INTERRUPTED,
+    OUT_OF_MEMORY,
+    Stopped,
+    StopReason,
+    is_interrupt,
+    time_is_up,
+)
 from .loading.model_frames import find_model_frames, list_user_frames
 from .loading.user_code import find_user_call_frame
 
@@ -307,3 +314,14 @@ def poll_stuck_calls(poll: Callable[[float], object]) -> Iterator[None]:
             yield
     except _PollFailed as failure:
         raise failure.error from None
+
+
+@contextmanager
+def record_early_stop(watch: LimitMonitor) -> Iterator[None]:
+    """Turn lack of memory, or an aborted model call, into the reason why the search has stopped."""
+    try:
+        yield
+    except MemoryError:
+        watch.reason = OUT_OF_MEMORY
+    except Aborted as aborted:
+        watch.record(aborted)

@@ -1,5 +1,7 @@
 """Events, counterexamples and the result of a model-checking run, shared by all engines and output formats."""
 
+__lazy_modules__ = ["precede.checker.support.formats"]
+
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto

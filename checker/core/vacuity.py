@@ -5,6 +5,8 @@ instance, "holds" becomes "incomplete", with a note that says why and what to do
 that no algorithm could violate the order. Every engine passes its verdicts through here, so that this is decided once.
 """
 
+__lazy_modules__ = ["precede.checker.core.code.source"]
+
 import ast
 import inspect
 from collections.abc import Iterable, Mapping

@@ -6,7 +6,14 @@ A model that never lets anyone send twice keeps causal order, but for a poor rea
   a send that the bound allows, and may do so for ever (a violation of SendProgress).
 """
 
-__lazy_modules__ = ["precede.checker.search.explicit.explore", "precede.checker.search.explicit.searches.livelocks"]
+__lazy_modules__ = [
+    "precede.checker.core.scenario",
+    "precede.checker.search.explicit.explore",
+    "precede.checker.search.explicit.searches.breadth_first",
+    "precede.checker.search.explicit.searches.depth_first",
+    "precede.checker.search.explicit.searches.livelocks",
+    "precede.checker.search.explicit.searches.search",
+]
 
 from collections.abc import Callable
 from contextlib import nullcontext

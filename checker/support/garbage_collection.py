@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 from precede.checker.imports.scope import user_code_lock
 
-JOB_THRESHOLDS = (50_000, 20, 100)
+JOB_THRESHOLDS = (300_000, 3, 100)
 """Our objects live long and rarely form cycles; Python's defaults cost a fifth of a short check."""
 PARSING_THRESHOLDS = (500_000, 20, 100)
 """Parsing a log keeps many small objects alive. With the defaults, a third of its time goes to traversing these."""

@@ -1,5 +1,7 @@
 """Offers the user of a terminal to install what a command lacks: Java, or a current TLC with its modules."""
 
+__lazy_modules__ = ["precede.checker.support.java"]
+
 import os
 import sys
 import threading

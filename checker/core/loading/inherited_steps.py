@@ -33,8 +33,11 @@ class InheritedStep(NamedTuple):
 def find_inherited_steps(model: Model, labels: ModuleLabels | None = None) -> tuple[InheritedStep, ...]:
     """Return the labelled steps in those files of a model's classes that `labels` do not cover."""
     # A step counts only if its lines are in code that this model can run, and not in an overridden method.
-    namespaces = (getattr(find_home(base), "__dict__", {}) for base in type(model).__mro__)
+    bases = (base for base in type(model).__mro__ if base not in Model.__mro__)
+    namespaces = (getattr(find_home(base), "__dict__", {}) for base in bases)
     files = [names.get("__file__") for names in namespaces if not labels or names.get("__marks__") is not labels.marks]
+    if not files:
+        return ()
     reachable_lines = {
         (code.co_filename, line) for code in _StepCode(model).list_code() for _, _, line in code.co_lines()
     }

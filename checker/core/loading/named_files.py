@@ -1,5 +1,7 @@
 """Loads the named file of a model or a property with label coverage, and reports its errors with file and line."""
 
+__lazy_modules__ = ["precede.checker.imports.files", "precede.checker.imports.outdated"]
+
 import dis
 import os
 import sys

@@ -12,14 +12,13 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.external import ProgramError
-from precede.checker.core.limits import LimitMonitor, Limits
+from precede.checker.core.limits import LimitMonitor, Limits, record_early_stop
 from precede.checker.core.problem import Problem
 from precede.checker.support.errors import ImpureModel, ModelError, PropertyError, Stop
 from precede.checker.support.pool_worker import PRINTED
 from precede.checker.support.portable import can_fork, limit_memory, worker_count
 from precede.checker.support.process_pool import MAX_GENERATED, ForkedWorker
 from precede.checker.support.progress import counted
-from ..explicit.searches.search import record_early_stop
 from .result import Samples
 from .sample import Sample, take_sample
 from .sizes import Size, choose_sizes

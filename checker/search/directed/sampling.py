@@ -6,7 +6,7 @@ Unlike `driver`, this keeps the problem's processes, so that a counterexample is
 from collections.abc import Mapping
 from dataclasses import replace
 
-from precede.checker.core.limits import LimitMonitor, Limits
+from precede.checker.core.limits import LimitMonitor, Limits, record_early_stop
 from precede.checker.core.loading.digest import model_result_fields
 from precede.checker.core.problem import Problem, count_allowed_sends
 from precede.checker.core.properties import property_name
@@ -17,7 +17,6 @@ from precede.checker.core.semantics.monitor import Locals
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.verdicts import Verdict
 from ..explicit.checks.property_monitors import MINIMALITY_PARTS
-from ..explicit.searches.search import record_early_stop
 from ..series import OnProgress
 from .search import ENDED_EARLY, GuidedSearch
 

@@ -8,7 +8,7 @@ from random import Random
 from typing import Any
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.limits import LimitMonitor
+from precede.checker.core.limits import LimitMonitor, record_early_stop
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.property_records import IMPLIED_SEND_PROGRESS, list_sought, violation_exit_code
@@ -19,7 +19,6 @@ from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.core.vacuity import REQUIRED_EVENTS
 from precede.checker.support.errors import VIOLATED, ImpureModel, ModelError, PropertyError
-from ..explicit.searches.search import record_early_stop
 from ..failures import replay_failure
 from .call_cache import CachedCalls, SharingRun
 from .quick_run import QuickRun, UnknownMessage, allows_quick_runs

@@ -3,6 +3,8 @@
 Processes count from 1 in the decoded values.
 """
 
+__lazy_modules__ = ["precede.checker.core.semantics.local_steps"]
+
 from typing import NamedTuple
 
 from precede.checker.core.causal_past import LocalEvent, MessageId, Past, Sent

@@ -6,7 +6,7 @@ from typing import NamedTuple
 import numpy as np
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.limits import Aborted, LimitMonitor, Limits
+from precede.checker.core.limits import Aborted, LimitMonitor, Limits, record_early_stop
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.support.errors import CallDoesNotReturn
 from precede.checker.support.progress import Progress
@@ -15,7 +15,7 @@ from precede.models import Packet, Signal
 from .decoding import FullState
 from .path_decoding import PathDecoder
 from .searches.breadth_first import BreadthFirstSearch
-from .searches.search import Search, record_early_stop
+from .searches.search import Search
 from .state_space import StateSpace
 from .steps.step_errors import retry_with_forwarding
 from .storage.tables import Array

@@ -17,7 +17,7 @@ from typing import NamedTuple
 import numpy as np
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.limits import Aborted, LimitMonitor, Limits
+from precede.checker.core.limits import Aborted, LimitMonitor, Limits, record_early_stop
 from precede.checker.core.loading.digest import model_result_fields
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import ORDERS, Problem, SearchOptions
@@ -52,7 +52,7 @@ from .searches.breadth_first import BreadthFirstSearch
 from .searches.depth_first import DepthFirstSearch
 from .searches.fair_cycles import find_endless_run, find_lasso
 from .searches.livelocks import find_livelock
-from .searches.search import CycleFinder, Search, record_early_stop
+from .searches.search import CycleFinder, Search
 from .state_space import StateSpace
 from .steps.step_errors import retry_with_forwarding
 

@@ -8,6 +8,8 @@ caches the model's answer for their common model state, and then a `build_*` met
 Some missing pairs are model queries: calls of the model that a check or the coverage needs, and that yield no step.
 """
 
+__lazy_modules__ = ["precede.checker.core.scenario"]
+
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext
 from functools import partial

@@ -8,6 +8,8 @@ for semantic models: alternatives that differ only in the event that they depend
 (README.md, "Semantic order").
 """
 
+__lazy_modules__ = ["precede.checker.core.scenario"]
+
 from collections.abc import Sequence
 
 from precede.checker.core.bounds import Bounds

@@ -11,7 +11,12 @@ labelled statement ran, changed a variable or waited; `calls.marks` counts the c
 confirm most marks. For each remaining one, a call that left it is picked, and its script explored.
 """
 
-__lazy_modules__ = ["precede.checker.search.explicit.explore", "precede.checker.core.semantics"]
+__lazy_modules__ = [
+    "precede.checker.core.scenario",
+    "precede.checker.core.semantics",
+    "precede.checker.search.explicit.explore",
+    "precede.checker.search.explicit.searches.breadth_first",
+]
 
 from collections.abc import Callable, Iterator
 from contextlib import closing

@@ -8,7 +8,10 @@ or else "incomplete"; it is never "violated". There are two arguments, of which 
 - If all runs end, it holds if no combination of process states is stuck with an undelivered message (`deadlocks`).
 """
 
-__lazy_modules__ = ["precede.checker.search.histories.deadlocks"]
+__lazy_modules__ = [
+    "precede.checker.search.histories.deadlocks",
+    "precede.checker.search.histories.transmission_closure",
+]
 
 import numpy as np
 
@@ -38,9 +41,9 @@ def check_delivery(closure: BaseClosure) -> PropertyResult:
         return PropertyResult(DELIVERY.name, Verdict.INCOMPLETE)
     if closure.space.calls.bounds.losses:
         return _undecided_result("a packet may be lost")
-    if isinstance(closure, TransmissionClosure):
+    if not isinstance(closure, Closure):
+        assert isinstance(closure, TransmissionClosure)
         return _check_by_transmissions(closure)
-    assert isinstance(closure, Closure)
     if closure.has_unjustified_wait:
         return _undecided_result("a message waits needlessly or is relayed")
     note = CAUSAL_WAIT_NOTE if closure.space.calls.model.semantic else NO_DELAY_NOTE

@@ -5,12 +5,14 @@ in it is only reported once a real run shows it (`confirmation`). Light pasts ar
 leave a violation unconfirmed, the check starts again with full pasts. `explore_histories` is the entry point.
 """
 
+__lazy_modules__ = ["precede.checker.core.scenario", "precede.checker.search.histories.transmission_closure"]
+
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.limits import Aborted, LimitMonitor, Limits
+from precede.checker.core.limits import Aborted, LimitMonitor, Limits, record_early_stop
 from precede.checker.core.loading.digest import model_result_fields
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name, require_local
@@ -32,7 +34,6 @@ from ..explicit.checks.property_monitors import (
 )
 from ..explicit.decoding import Decoder
 from ..explicit.event_counts import may_have_refused_send
-from ..explicit.searches.search import record_early_stop
 from ..explicit.state_space import StateSpace
 from ..explicit.steps.abstraction_levels import FULL
 from ..explicit.steps.step_errors import ForwardingNeeded

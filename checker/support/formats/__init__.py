@@ -9,6 +9,21 @@ keeps the version, and its type is then `Added[...]`. Removing a field, or chang
 Traces of older versions can still be read.
 """
 
+__lazy_modules__ = [
+    "precede.checker.support.formats.analyses",
+    "precede.checker.support.formats.audit",
+    "precede.checker.support.formats.proofs",
+    "precede.checker.support.formats.results",
+    "precede.checker.support.formats.runtime",
+    "precede.checker.support.formats.spark_exploration",
+    "precede.checker.support.formats.study",
+    "precede.checker.support.formats.tlc",
+    "precede.checker.support.formats.traces",
+    "precede.checker.support.formats.verdicts",
+]
+
+import sys
+
 from .analyses import ABLATION, ASSUMPTIONS, AUDIT_BENCH, BENCH, COMPARE, GROWTH, LIBRARY_BENCH, SILENCE, SIZES
 from .audit import AUDIT, FOLLOWED_AUDIT, SEQUENCE_AUDIT
 from .common import Format
@@ -24,5 +39,6 @@ from .verdicts import VERDICTS
 
 def list_formats() -> dict[str, Format]:
     """Return all formats by their names, such as "precede-result", in alphabetical order."""
-    by_name = {value.name: value for value in globals().values() if isinstance(value, Format)}
+    values = [getattr(sys.modules[__name__], name) for name in [*globals()]]  # unlike `globals`, this imports them
+    by_name = {value.name: value for value in values if isinstance(value, Format)}
     return dict(sorted(by_name.items()))

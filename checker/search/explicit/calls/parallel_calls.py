@@ -11,6 +11,8 @@ Workers are forked where that is safe, and inherit the model. Otherwise they are
 `ParallelCaller.finish` is the main loop.
 """
 
+__lazy_modules__ = ["precede.checker.core.scenario"]
+
 import math
 import pickle
 import time

@@ -9,20 +9,18 @@
 
 __lazy_modules__ = ["precede.checker.search.failures"]
 
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from typing import NamedTuple, Self
 
 import numpy as np
 
-from precede.checker.core.limits import Aborted, LimitMonitor
+from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.properties import get_kind
 from precede.checker.core.property_records import SEND_PROGRESS
 from precede.checker.core.property_records.record import Kind
 from precede.checker.core.result import Schedule
 from precede.checker.search.failures import replay_failure
 from precede.checker.support.errors import ModelError
-from precede.checker.support.stop_reason import OUT_OF_MEMORY
 from ..checks.local_checks import FAILED, FAILURE, PROPERTY_BITS
 from ..checks.property_monitors import Properties, PropertyMonitor, assign_bits
 from ..decoding import Decoder
@@ -436,17 +434,6 @@ def new_thread_buffers(missing: MissingSteps, *, successors: int, length: int, p
             size=np.zeros(1, np.int64),
         ),
     )
-
-
-@contextmanager
-def record_early_stop(watch: LimitMonitor) -> Iterator[None]:
-    """Turn lack of memory, or an aborted model call, into the reason why the search has stopped."""
-    try:
-        yield
-    except MemoryError:
-        watch.reason = OUT_OF_MEMORY
-    except Aborted as aborted:
-        watch.record(aborted)
 
 
 def pad_states(rows: Array, length: int) -> Array:

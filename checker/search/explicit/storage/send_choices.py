@@ -1,5 +1,7 @@
 """Numbers the destination sets among which a process may choose, and writes a scenario as arrays for the kernels."""
 
+__lazy_modules__ = ["precede.checker.core.scenario"]
+
 import numpy as np
 
 from precede.checker.core.bounds import Bounds
