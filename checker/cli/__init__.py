@@ -234,6 +234,8 @@ def _suggest_synonym(error: click.UsageError) -> click.UsageError:
         flags = [flag for parameter in error.ctx.command.params for flag in parameter.opts]
         if error.option_name in PROPERTY_GUESSES and "--property" in flags:
             return click.UsageError(f"{error.message} Did you mean '--property {PROPERTY_GUESSES[error.option_name]}'?")
+        if error.ctx.command.name == "prove" and error.option_name in ("--lose", "--duplicate"):
+            return click.UsageError(f"{error.message} No proof covers this fault; `precede check` takes the option.")
         word = error.option_name.rpartition("-")[2].removesuffix("s")  # so --max-messages counts too
         for flag in flags:
             if word in OPTION_SYNONYMS.get(flag, ()):

@@ -22,6 +22,7 @@ GUESSES = {
     "new mine --from ks": "`precede list ks`",
     "check KS -n 3": "'--processes'",
     "check ks -m 3": "'--sends'",
+    "prove rst --lose 1": "No proof covers this fault",
     "check ks --liveness": "'--property Delivery'",
 }
 

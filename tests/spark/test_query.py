@@ -13,6 +13,7 @@ import pyarrow as pa
 import pytest
 
 from precede import QueryResult
+from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.spark.duckdb_sql.runner import query_with_duckdb
 from precede.checker.spark.explore.queries import (
@@ -132,6 +133,11 @@ def test_printed_cells_are_escaped() -> None:
     found = QueryResult(pa.table({"x": ["1", '"'], "y": [None, [1]]}), 2)
     assert found.as_csv() == 'x,y\n1,\n"""",[1]\n'
     assert [found.as_json()[name] for name in FirstRows._fields] == [["x", "y"], [["1", None], ['"', [1]]], True]
+
+
+def test_the_tables_are_listed_only_for_an_exploration(tmp_path, capsys):
+    assert run(["query", str(tmp_path), "--tables"]) == 153
+    assert "name a folder that `precede explore` wrote" in capsys.readouterr().err
 
 
 def test_a_folder_of_something_else_has_no_tables(spark: SparkSession, tmp_path: Path) -> None:

@@ -49,9 +49,12 @@ def query(tables: bool, csv: str | None, json_target: str | None, **values: Any)
     The tables are states, locals, model_states, packets, steps and levels; `--tables` lists their columns.
     """  # fmt: skip
     if tables:
+        from precede.checker.spark.explore.folder import read_problem
         from precede.checker.spark.explore.queries import describe_tables
+        from precede.checker.spark.storage import parse_storage_path
 
         reject_other_options("--tables, which runs no query", "tables", "folder")
+        read_problem(parse_storage_path(values["folder"], "DIR"))  # other folders do not have these tables
         click.echo(describe_tables())
         return HOLDS
     options = QueryOptions(csv=None if csv == STDOUT else csv, **values)

@@ -193,7 +193,9 @@ class ExplorationFolder:
 
 def read_problem(path: StoragePath) -> dict[str, Any]:
     """Read the problem stored in a folder. Raises EnvironmentProblem if the folder holds no exploration."""
-    return _read_json(path / PROBLEM_FILE, EXPLORATION)
+    if not (file := path / PROBLEM_FILE).is_file():
+        raise EnvironmentProblem(f"{file}: no such exploration file; name a folder that `precede explore` wrote")
+    return _read_json(file, EXPLORATION)
 
 
 def read_level_records(path: StoragePath) -> list[LevelRecord]:

@@ -75,7 +75,7 @@ class SamplePoints:
     def evaluate(self, term: Term) -> AtPoints:
         """Return the term's value at each point, as a float."""
         if term not in self._values:
-            self._on_progress(f"trying templates for: {self._name}")
+            self._on_progress(f"looking for the meaning of: {self._name}")
             evaluate = compile_term(term)
             values = np.array([evaluate(sample, variables) for sample, variables in self._assignments])
             self._values[term] = values.clip(-MAX_MAGNITUDE, MAX_MAGNITUDE).astype(float)
