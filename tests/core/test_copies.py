@@ -231,6 +231,21 @@ def test_a_model_gets_the_verdict_of_its_plain_runs(name, code):
     assert check(f"{CASES}/{name}.py:M", sends=3).exit_code == code
 
 
+def test_a_state_may_hold_a_logger(tmp_path):
+    (tmp_path / "logs.py").write_text(
+        "import logging\n"
+        "from precede.models import Model, Packet, Step\n"
+        "class M(Model):\n"
+        "    def start(self, me, processes):\n"
+        "        return {'log': logging.getLogger(f'P{me}')}\n"
+        "    def send(self, state, message):\n"
+        "        return Step(state, [Packet(message.sender, d, message, None) for d in message.dests])\n"
+        "    def receive(self, state, packet):\n"
+        "        return Step(state, delivered=[packet.message])\n"
+    )
+    assert check(f"{tmp_path}/logs.py:M", sends=2).exit_code == 12
+
+
 @pytest.mark.parametrize(("name", "part"), [("is_singleton", "state['seen'] is a Nothing"), ("cached_keys", "a Peer")])
 def test_an_object_that_the_model_makes_once_and_compares_by_identity_is_refused(name, part):
     with pytest.raises(ModelError, match=re.escape(f"{part} that an earlier call has returned too")):

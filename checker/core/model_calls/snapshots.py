@@ -192,7 +192,9 @@ class PureModel:
     def _find_shared(self, copies: Copies) -> Any:
         """Return a copied object that the model keeps between its calls, and could tell from the copy; else None."""
         tests_identity = self.identity is not None
-        for address, (_, original) in copies.items():
+        for address, (copy, original) in copies.items():
+            if copy is original:  # as for a Logger, which is rebuilt by its name
+                continue
             if (tests_identity or type(original).__eq__ is _COMPARE_ADDRESSES) and id(original) == address:
                 if address in self._returned_before:
                     return original
