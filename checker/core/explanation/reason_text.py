@@ -90,7 +90,7 @@ class Explanation(NamedTuple):
     tested: int | None = None
     chain: tuple[ChainSection, ...] = ()
     is_dropped: bool = False
-    """Whether the message was dropped after its last test. The `chain` then has only the line that dropped it."""
+    """Whether the message was dropped, and no test decided that. The `chain` then has only the line that dropped it."""
     table: StateTable | None = None
     """For a property of all states, the fields that matter. It precedes the `chain`."""
     cures: tuple[ChainLine, ...] = ()
@@ -532,7 +532,8 @@ def _explain_wait(trace: Trace, message: MessageId, process: int, reason: Reason
     found = Explanation(message, process, sentence, (), tuple(remarks), holding, others)
     if reason is None:
         return found
-    if reason.drop and reason.drop[0].step != reason.step:  # a test in another step is not what has lost it
+    # A test in another step, or one that decides nothing, is not what has lost the message.
+    if reason.drop and (reason.drop[0].step != reason.step or reason.is_undecided):
         deed = Phrase("in ", name_step(reason.drop[0].step), f", {trace.names.process(process)} dropped it.")
         sentence = Phrase(f"Why {name} is undelivered at {trace.names.place(process)}: ", deed)
         found = found._replace(sentence=sentence, remarks=found.remarks[-1:] if is_gone else (), is_dropped=True)
