@@ -103,8 +103,9 @@ def run_installed(tmp_path, monkeypatch, capsys):
 
 
 def without_times(result):
-    """Leave out the seconds."""
-    return result["code"], re.sub(r"\d[\d.,]* s\b", "... s", result["text"]).splitlines()
+    """Leave out the seconds, and the sizes of the samples. Their work is counted a little differently in Pyodide."""
+    text = re.sub(r"also sampled [^:]*:", "also sampled ...:", result["text"])
+    return result["code"], re.sub(r"\d[\d.,]* s\b", "... s", text).splitlines()
 
 
 @pytest.mark.external

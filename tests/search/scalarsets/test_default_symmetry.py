@@ -79,6 +79,15 @@ def test_verdicts_and_counts_are_those_of_the_search_without_symmetry(options: d
     assert comparable_fields(reduced.as_json()) == comparable_fields(plain.as_json())
 
 
+@pytest.mark.usefixtures("all_long")
+def test_a_send_that_leads_only_to_dropped_states_is_not_made():
+    """Of the six unicasts among three processes, 1 to 2 stands for every sender, and 2 to 1 for every receiver."""
+    reduced, plain = (check("rst", sends=1, dests="unicast", no_symmetry=off).as_json() for off in (False, True))
+    calls = [next(label["fired"] for label in one["labels"] if label["label"] == "s1") for one in (reduced, plain)]
+    assert calls == [2, 6]
+    assert reduced["packets"] == plain["packets"] == 6
+
+
 STORING = """
 from precede.models import Model, Packet, Step
 
