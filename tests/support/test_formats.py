@@ -16,7 +16,7 @@ from tests.common.support.java import needs_java
 from tests.common.support.json_validation import find_schema_errors
 
 ROOT = Path(__file__).parents[2]
-FORMATS = {name: found for name, found in vars(formats).items() if isinstance(found, formats.Format)}
+FORMATS = {name: found for name in dir(formats) if isinstance(found := getattr(formats, name), formats.Format)}
 SMALL = Bounds(processes=3, sends=2)
 
 

@@ -186,7 +186,7 @@ class Closure(BaseClosure):
         senders = np.empty(end - begin, np.int32)
         senders = senders[: list_senders(space.kernel_tables, begin, end, senders)]  # it fills them in and counts them
         self.symmetry.hash_new_events()
-        skipped = self.symmetry.find_needless_sends(senders)
+        skipped = np.zeros((len(senders), space.system.width), np.uint8)
         part_size = max(1, SENDS_PER_PART // space.system.width)
         for first in range(0, max(1, len(senders)), part_size):
             part = slice(first, first + part_size)
@@ -194,6 +194,7 @@ class Closure(BaseClosure):
             meanwhile = do_nothing if first else partial(self._add_to_index, new)
             if first and self._must_stop():
                 return None
+            self.symmetry.mark_needless_sends(senders[part], skipped[part])
             if not space.call_sends(senders[part], self.watch.is_interrupted, meanwhile, skipped[part]):
                 return None
         if self.watch.reason:

@@ -80,9 +80,10 @@ def _count_sends_and_deliveries(closure: Closure) -> tuple[int, int]:
     sent, delivered = np.zeros(count, np.uint8), np.zeros((count, space.processes), np.uint8)
     pasts = space.locals.past[: int(space.locals.size[0])]
     mark_events(pasts, space.pasts, space.sends, space.per_process, sent, delivered)
-    events = np.flatnonzero(sent[1:]) + 1
+    hashed = closure.symmetry.hashed_events  # all of them, unless the closure was stopped
+    events = np.flatnonzero(sent[1:hashed]) + 1
     sends = events * space.processes + space.sends.sender[events]
-    return _count_renamings(closure, sends), _count_renamings(closure, np.flatnonzero(delivered))
+    return _count_renamings(closure, sends), _count_renamings(closure, np.flatnonzero(delivered[:hashed]))
 
 
 def _count_renamings(closure: Closure, pairs: Array) -> int:

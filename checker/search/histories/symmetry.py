@@ -24,7 +24,7 @@ import numpy as np
 from precede.checker.support.native.arrays import Bytes, Int32s, Int64s, Word, Words
 from precede.checker.support.native.kernels import kernel
 from ..explicit import symmetry as state_symmetry
-from ..explicit.steps.abstraction_levels import LIGHT, previous_send
+from ..explicit.steps.abstraction_levels import LIGHT, NOT_STORING, find_representative, previous_send
 from ..explicit.steps.causal_pasts import has_bit, is_addressed
 from ..explicit.storage.hashing import mix
 from ..explicit.storage.tables import Sends, SpaceTables
@@ -36,7 +36,7 @@ MAX_PROCESSES = state_symmetry.MAX_PROCESSES
 
 
 class SymmetryBasis(StrEnum):
-    """Why the model is taken for symmetric. The steps of states that can still send are tested in every case."""
+    """Why the model is taken for symmetric. All smaller bounds are tested in every case."""
 
     VERIFIED = "verified"  # all other steps are tested too
     ASSUMED = "assumed"  # a sample of them is
@@ -268,7 +268,6 @@ def mark_needless_sends(
     """
     pasts, sends = space.pasts, space.sends
     event = sends.size[0]
-    sends.known_as[event] = event
     for index in range(len(senders)):
         past = space.locals.past[senders[index]]
         if not has_last_send(symmetry, space, past):
@@ -280,16 +279,17 @@ def mark_needless_sends(
         for choice in range(choices.shape[1]):
             if choices[sender, choice] >= 0:
                 sends.dests[event] = choices[sender, choice]
-                hash_renamings(space, symmetry, event)
+                sends.known_as[event] = find_representative(pasts, sends, event, NOT_STORING)
+                hash_events(space, symmetry, event, event + 1)
                 skipped[index, choice] = 1 if is_needless_send(symmetry, space, event, scratch) else 0
 
 
 @kernel
-def weigh_packets(symmetry: Symmetry, space: SpaceTables, weights: Int32s, scratch: Int32s) -> None:
-    """For each packet of a last send, write into `weights` for how many packets it stands."""
+def weigh_packets(symmetry: Symmetry, space: SpaceTables, hashed: int, weights: Int32s, scratch: Int32s) -> None:
+    """For each packet of a last send among the first `hashed` events, write for how many packets it stands."""
     for packet in range(1, len(weights)):
         event = space.packets.event[packet]
-        if has_last_send(symmetry, space, space.sends.past[event]):
+        if event < hashed and has_last_send(symmetry, space, space.sends.past[event]):
             write_frontier_after(space, event, scratch)
             weights[packet] = count_represented(symmetry, space.sends, space.packets.to[packet], scratch)
 

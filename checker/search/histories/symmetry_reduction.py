@@ -14,7 +14,7 @@ import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Int64s, Word, Words
 from precede.checker.support.native.kernels import kernel
-from ..explicit.state_space import NONE_SKIPPED, StateSpace
+from ..explicit.state_space import StateSpace
 from ..explicit.storage.allocation import reserve
 from ..explicit.storage.hashing import mix
 from ..explicit.storage.tables import Array, LocalStates, LocalSteps, Pasts, SpaceTables
@@ -69,7 +69,8 @@ class SymmetryReduction:
         factor = ESTABLISHED_SAMPLING_FACTOR if basis is SymmetryBasis.ESTABLISHED else SAMPLING_FACTOR
         self._checksums = new_checksums(self.tables, space.processes, factor)
         self._tested_pairs = 0
-        self._hashed_events = 1  # event 0 means "none"
+        self.hashed_events = 1
+        """The send events below this number have their hashes. Event 0 means "none"."""
         self.unreduced_pairs = 0
         """The number of pairs of a local state and a packet that a search without the reduction would have tried."""
 
@@ -93,18 +94,15 @@ class SymmetryReduction:
         if self.basis:
             end = int(self._space.sends.size[0])
             self.tables = reserve_symmetry(self.tables, end + 1)
-            hash_events(self._space.kernel_tables, self.tables, self._hashed_events, end)
-            self._hashed_events = end
+            hash_events(self._space.kernel_tables, self.tables, self.hashed_events, end)
+            self.hashed_events = end
 
-    def find_needless_sends(self, senders: Array) -> Array:
-        """Return a mask of the sends to skip, by sender and choice. Only the source can justify that."""
-        if self.basis is not SymmetryBasis.ESTABLISHED:
-            return NONE_SKIPPED
-        space = self._space
-        reserve(space.sends, 1)
-        skipped = np.zeros((len(senders), space.system.width), np.uint8)
-        mark_needless_sends(self.tables, space.kernel_tables, senders, space.choices, skipped, self._checksums.newest)
-        return skipped
+    def mark_needless_sends(self, senders: Array, skipped: Array) -> None:
+        """Mark the sends to skip, by sender and choice. Only symmetry that the source establishes allows any."""
+        if self.basis is SymmetryBasis.ESTABLISHED:
+            space, scratch = self._space, self._checksums.newest
+            reserve(space.sends, 1)
+            mark_needless_sends(self.tables, space.kernel_tables, senders, space.choices, skipped, scratch)
 
     def add_sends(self, senders: Array) -> None:
         """Add the sends of these local states to the test."""
@@ -139,10 +137,9 @@ class SymmetryReduction:
         return weights
 
     def weigh_packets(self) -> Array:
-        """Return for how many packets each one stands, if needless sends were skipped."""
-        self.hash_new_events()
+        """Return for how many packets each one stands, if needless sends were skipped; 1 for those not yet hashed."""
         weights = np.ones(int(self._space.packets.size[0]), np.int32)
-        weigh_packets(self.tables, self._space.kernel_tables, weights, self._checksums.newest)
+        weigh_packets(self.tables, self._space.kernel_tables, self.hashed_events, weights, self._checksums.newest)
         return weights
 
     @property

@@ -15,7 +15,7 @@ from ..storage.allocation import commit_entry
 from ..storage.hashing import fold, mix
 from ..storage.settings import StepRules
 from ..storage.tables import Pasts, Sends, SpaceTables, Timelines
-from .abstraction_levels import find_representative
+from .abstraction_levels import STORING, find_representative
 
 NEGATIVE_INDICES = False
 
@@ -297,7 +297,7 @@ def intern_send(space: SpaceTables, past: int, dests: int, depends: int, earlier
         else:
             sends.before[new, word] = dependency_word(space.timelines, pasts.timeline[past], depends, word)
     commit_entry(sends, place, hash)
-    sends.known_as[new] = find_representative(pasts, sends, new)  # what pasts record: itself, unless they are abstract
+    sends.known_as[new] = find_representative(pasts, sends, new, STORING)  # what pasts record of it
     return new
 
 
