@@ -47,7 +47,15 @@ EXACT_PARTS = {"/exit code", "/standard output", "/json"}
 """The parts of an answer that must stay as they are, except that a JSON document is compared by its fields."""
 LAST_RELEASE = "f0bdf146"
 """Its manual gives the names and the models to compare. When it changes, empty `INTENDED_BREAKS`."""
-INTENDED_BREAKS: dict[str, str] = {}
+INTENDED_BREAKS = {
+    "import precede /names/ReplayResult/ending": "the verdict of a regression test judges the whole repair",
+    "import precede /names/ReplayResult/is_prevented": "a regression test skips the steps that have become impossible",
+    "import precede.runtime /names/Core/accepts": "only peers of 0.15 had other descriptions, and they are refused",
+    **{
+        f"python {PROGRAMS}/run_{name}.py /standard output": "the user's properties are sampled beyond the bound"
+        for name in ("class", "collect")
+    },
+}
 """The commands, or single parts of their answers, that may break the promise, each with the reason."""
 
 SEARCHES = (
