@@ -85,9 +85,9 @@ def test_the_samples_find_that_only_some_senders_are_blocked(job, condition):
 
 @pytest.mark.slow
 @pytest.mark.samples
-@pytest.mark.parametrize(("job", "declaration"), [(precede.check, ""), (precede.prove, "sends = 6")])
-def test_a_log_of_a_fixed_size_is_no_false_alarm(job, declaration):
-    assert job(write_refusing("message.number > 6", declaration), sends=2).exit_code == 0
+@pytest.mark.parametrize("job", [precede.check, precede.prove])
+def test_a_log_of_a_declared_size_is_no_false_alarm(job):
+    assert job(write_refusing("message.number > 6", "sends = 6"), sends=2).exit_code == 0
 
 
 @pytest.mark.slow

@@ -43,6 +43,46 @@ def test_bounds_checks_change_no_answer(numba_folder, tmp_path):
     assert checked.native_kernels == 0 and native.native_kernels > 20
 
 
+OUT_OF_RANGE = """
+from typing import NamedTuple
+import numpy as np
+from precede.checker.support.native.kernels import KernelDispatch, flat, inlined, kernel, prefetch
+
+class Bundle(NamedTuple):
+    rows: np.ndarray
+
+@inlined
+def element(values, index):
+    prefetch(values, 1000)
+    return flat(values)[index]
+
+@kernel
+def row_sum(bundle, start):
+    return element(bundle.rows, start) + element(bundle.rows, start + 1)
+
+size = KernelDispatch("size", ("start",))
+size.functions[Bundle] = row_sum
+
+@kernel
+def last_row(bundle):
+    return size(bundle, 10)
+
+rows = np.arange(12, dtype=np.int32).reshape(6, 2)
+last_row.prepare((Bundle(rows),))
+print(last_row(Bundle(rows)))
+last_row(Bundle(rows[:5]))
+"""
+
+
+def test_an_index_out_of_range_raises(numba_folder, tmp_path):
+    (tmp_path / "rows.py").write_text(OUT_OF_RANGE)
+    cache = tmp_path / "cache"
+    variables = os.environ | {"PYTHONPATH": numba_folder, "PRECEDE_BOUNDS_CHECKS": "1", "PRECEDE_CACHE_DIR": str(cache)}
+    done = subprocess.run([sys.executable, tmp_path / "rows.py"], env=variables, capture_output=True, text=True)
+    assert (done.stdout, done.stderr.splitlines()[-1]) == ("21\n", "IndexError: index is out of bounds")
+    assert not any(path.is_file() for path in cache.rglob("*"))
+
+
 def test_numbers_follow_the_rules_of_numba(numba_folder):
     command = [sys.executable, "-m", "tests.common.oracles.numba_arithmetic"]
     variables = os.environ | {"PYTHONPATH": numba_folder}

@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 
 from precede.checker.support.native import disk_cache, kernels, runtime
 from precede.checker.support.native.disk_cache import KernelCache
-from precede.checker.support.native.kernels import flat, prefetch
+from precede.checker.support.native.kernels import flat
 
 pytestmark = pytest.mark.filterwarnings("error")
 
@@ -217,25 +217,3 @@ def test_each_dtype_gets_its_own_native_code(folder: Path) -> None:
     assert done(np.array([1, -2], np.int8)) == -2
     assert done(np.array([1, 2**63 + 1], np.uint64)) == 2**63 + 1
     assert done(np.array([True, False])) is False
-
-
-@pytest.mark.slow
-def test_with_bounds_checks_an_index_out_of_range_raises(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(kernels, "BOUNDS_CHECKS", True)
-    monkeypatch.setitem(globals(), "element", kernels.inlined(element))
-    monkeypatch.setattr(size, "functions", {Inner: kernels.kernel(row_sum)})
-    checked, inner = kernels.kernel(tenfold), Inner(np.arange(12, dtype=np.int32).reshape(6, 2), np.array([1]))
-    checked.prepare((inner,))
-    assert checked(inner) == 10 + 11
-    with pytest.raises(IndexError):
-        checked(inner._replace(rows=inner.rows[:5]))
-    assert list(folder.iterdir()) == []
-
-
-def element(values, index):
-    prefetch(values, 1000)
-    return flat(values)[index]
-
-
-def row_sum(bundle, start):
-    return element(bundle.rows, start) + element(bundle.rows, start + 1)
