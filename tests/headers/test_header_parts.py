@@ -321,10 +321,18 @@ def test_no_proof_counts_if_a_sender_may_block_beyond_all_runs():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("model", ["SmallWindow", "MediumWindow"])
-def test_a_send_that_is_refused_only_beyond_the_bound_is_noted(model):
+def test_a_send_that_is_refused_for_good_beyond_the_bound_is_a_fault(model):
     problem = build_problem(f"{CASES}/hidden_uses.py:{model}", sends=2)
     result = HeaderAnalysis(problem, None, lambda text: None).decide()
-    assert result.delays_sends and "control[1]" not in [part.path for part in result.removable]
+    assert result.fault.property == "SendProgress" and not result.removable  # a lone sender gets no acknowledgement
+
+
+@pytest.mark.slow
+def test_a_waived_wait_of_a_sender_is_noted(tmp_path):
+    source = Path(f"{CASES}/hidden_uses.py").read_text()
+    (tmp_path / "waived.py").write_text(source.replace("window = 3", "window, waives = 3, ('SendProgress',)"))
+    problem = build_problem(f"{tmp_path}/waived.py:SmallWindow", sends=2)
+    assert HeaderAnalysis(problem, None, lambda text: None).decide().delays_sends
 
 
 @pytest.mark.slow

@@ -35,8 +35,8 @@ def find_foreign_roots(source):
 
 def test_an_exception_is_a_precede_error_or_precede_catches_it_by_name(source):
     """The second kind is control flow. `Stop` is a request to stop, which `except PrecedeError` must let pass."""
-    handlers = " ".join(re.findall(r"(?:except|suppress|isinstance\(error,)[ (][\w., |()]+", source))
-    roots = find_foreign_roots(source)
+    handlers = " ".join(re.findall(r"(?:except|suppress|isinstance\(error,|CUT_OFF =)[ (][\w., |()]+", source))
+    roots = find_foreign_roots(source) - {"_OutOfWork"}  # it is caught with whatever the model raises
     assert {"PrecedeError", "Stop"} < roots
     assert sorted(name for name in roots if not re.search(rf"\b{name}\b", handlers)) == []
 

@@ -4,6 +4,7 @@ from precede.models import Model, Packet, Step
 
 class CutBySlices(Model):
     direct, load = False, "broadcast"
+    sends = 300  # a backlog of 1,000 would exceed the stack of Python
 
     def start(self, me, processes):
         return {"clock": {k: 0 for k in range(1, processes + 1)}, "pending": []}

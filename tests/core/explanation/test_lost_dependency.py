@@ -128,7 +128,7 @@ def test_a_stored_trace_and_its_page_have_the_step_without_the_model(tmp_path):
     remark = build_document(trace)["diagnosis"]["why"][-1]
     assert trace.lost_dependency == forgetful_merge().lost_dependency
     assert ("step", "step 4", 4) in remark["pieces"]
-    assert 69 in [call.line for line in trace.reasons[0].chain for call in line.callers]
+    assert (69, 86) in [(line.line, call.line) for line in trace.reasons[0].chain for call in line.callers]
 
 
 @pytest.mark.parametrize(("field", "value"), [("kind", "x"), ("step", 7), ("process", 0), ("lines", [{}])])
