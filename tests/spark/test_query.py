@@ -65,6 +65,14 @@ def test_fixed_and_random_queries_give_the_same_results_without_spark(session: S
     ] == []
 
 
+@pytest.mark.parametrize(
+    "sql", ["SELECT DISTINCT level / -7 FROM levels", "SELECT level / -7 AS a, count(*) FROM levels GROUP BY a"]
+)
+def test_rows_are_merged_by_a_negative_zero_only_in_spark(folder, sql):
+    assert query_with_duckdb(folder, sql, None, 2**30) is None
+    assert query_with_duckdb(folder, sql.replace("/", "*"), None, 2**30) is not None
+
+
 def test_levels_add_up_to_the_search(folder: Path) -> None:
     assert query_rows(folder, "SELECT sum(states), sum(transitions), max(level) - 1 FROM levels") == [[484, 801, 6]]
     assert query_rows(folder, "SELECT count(*), sum(ways) FROM states") == [[484, 801]]

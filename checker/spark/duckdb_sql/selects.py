@@ -19,6 +19,7 @@ from . import expressions
 from .expressions import (
     AGGREGATES,
     BOOLEAN,
+    DOUBLE,
     INT,
     INTS,
     Column,
@@ -167,13 +168,16 @@ class SelectTranslator:
         require(terms)
         if distinct:
             allow_only(distinct)  # no DISTINCT ON
+            _require_no_doubles(terms)
         merges_rows = group or distinct or any(_contains_node(item, *AGGREGATES) for item in node.expressions)
         require(_count_explodes(node) <= (0 if merges_rows else 1))  # DuckDB would zip two lists, and not cross them
         sql = f"{'SELECT DISTINCT' if distinct else 'SELECT'} {format_select_list(terms)} FROM {source}"
         if where:
             sql += f" WHERE {inputs.translate(where.this, BOOLEAN).sql}"
         if group:
-            sql += f" GROUP BY {', '.join(term.sql for term in _translate_group_by(node, inputs, outputs))}"
+            keys = _translate_group_by(node, inputs, outputs)
+            _require_no_doubles(keys)
+            sql += f" GROUP BY {', '.join(term.sql for term in keys)}"
         if having:
             require(group and not any(_contains_node(item, "window") for item in node.expressions))
             sql += f" HAVING {both.translate(having.this, BOOLEAN).sql}"
@@ -270,6 +274,11 @@ def _translate_limit(limit: Node) -> str:
 
 def _count_explodes(select: Node) -> int:
     return sum(item.unalias().key == "explode" for item in select.expressions)
+
+
+def _require_no_doubles(keys: list[Term]) -> None:
+    """Leave to Spark a query that merges rows by a floating-point number. It turns -0.0 into 0.0 there."""
+    require(all(key.type != DOUBLE for key in keys))
 
 
 def _translate_group_by(select: Node, inputs: Scope, outputs: Scope) -> list[Term]:
