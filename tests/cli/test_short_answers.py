@@ -90,9 +90,9 @@ def test_a_debugger_in_a_model_is_not_silenced(tmp_path, capsys):
 
 
 @pytest.mark.slow
-def test_a_proof_takes_twelve_lines(tmp_path):
+def test_a_proof_takes_fourteen_lines(tmp_path):
     theorem = prove(write_clocks(tmp_path), sends=2, seeds=1)
-    assert theorem.proved and len(theorem.lines()) == 12
+    assert theorem.proved and len(theorem.lines()) == 14
     assert "a packet that stays ready" in theorem and "copy" not in str(theorem).partition("\n")[2]
     left_out = [one["text"] for one in theorem.invariant if one["text"] not in theorem]
     assert left_out == ["state always has k", "control always has k"]

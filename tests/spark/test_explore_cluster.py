@@ -29,7 +29,7 @@ def test_a_folder_that_workers_cannot_see_gives_a_one_line_error(tmp_path: Path)
         assert done.returncode == 153 and "every worker needs to see this folder" in line
         log = shutil.copy(Path(__file__).parents[1] / "data" / "logs" / "send-per-dest.ndjson", out.parent)
         done = run_precede("audit", str(log), "--master", url, "--memory", "512M")
-        (line,) = done.stderr.splitlines()
+        (line,) = (line for line in done.stderr.splitlines() if line.startswith("precede:"))  # not the progress
         assert done.returncode == 153 and "every worker needs to see the logs under this name" in line
     assert [record.states for record in read_level_records(out)] == [1]
     assert run_precede("explore", *PROBLEM_ARGUMENTS, "--out", str(out), "--master", "local[1]").returncode == 12

@@ -116,9 +116,10 @@ def start(line: str, cache: Path | None) -> subprocess.Popen[str]:
 
 
 def finish(process: subprocess.Popen[str]) -> Any:
-    """Return the result without measurements. Nothing may be printed to standard error, or left running."""
+    """Return the result without measurements. No notice may be printed, and nothing left running."""
     output, errors = process.communicate(timeout=300)
-    assert errors == ""
+    early_findings = ("precede: found so far: ", "precede: the check goes on")  # if the machine is slow
+    assert [line for line in errors.splitlines() if not line.startswith(early_findings)] == []
     with pytest.raises(ProcessLookupError):
         os.killpg(process.pid, 0)
 

@@ -128,7 +128,7 @@ def test_the_commands_of_the_folder_of_specifications_work_as_typed(tmp_path):
     folder = shutil.copytree(str(resources.files("precede.tla")), tmp_path / "tla")
     for config in (folder / "one_page/KS.cfg", folder / "configurations/KS-old-TLC.cfg"):  # three sends take minutes
         config.write_text(config.read_text().replace("MaxSends = 3", "MaxSends = 2"))
-    blocks = (folder / "README.md").read_text().split("```")[1::2]
+    blocks = [block for block in (folder / "README.md").read_text().split("```") if block.startswith("text\njava")]
     runs = []
     for place, block in zip((folder / "one_page", folder), blocks, strict=True):
         shutil.copy(select_jar().path, place / "tla2tools.jar")  # the page is for a reader who has only TLC

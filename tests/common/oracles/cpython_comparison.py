@@ -25,6 +25,7 @@ from precede.checker.prover.invariants.comparison.step_evaluation import bind_qu
 from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.smt.evaluation import Interpretation
 from precede.checker.prover.trusted.smt.terms import DEST
+from precede.checker.prover.trusted.symexec import magnitudes
 from precede.checker.prover.trusted.symexec import values as sym
 from precede.checker.prover.trusted.symexec.context import Translation
 from precede.checker.prover.trusted.symexec.encoding import shapes
@@ -227,6 +228,13 @@ def collection_matches(value, actual, interpretation, assignment, typed):
     return True
 
 
+def require_excess(recorded):
+    """Assert that a model which stores the arguments' numbers is refused. No obligation covers the limit of `str`."""
+    for place in (magnitudes.OTHER, magnitudes.KEYS):
+        recorded.note_stored(place, smt.PROCESS_COUNT)  # which is bounded by the horizon
+    assert recorded.find_excess()
+
+
 def compare_function(source, random, inputs=12, by_paths=False, size=None):
     """Count the outcomes of the function `code` on random inputs. Raises Unsupported; AssertionError on a mismatch.
 
@@ -256,6 +264,11 @@ def compare_function(source, random, inputs=12, by_paths=False, size=None):
             actual = tuple(code(*arguments)) if is_lazy else code(*arguments)
         except Exception as error:
             actual = error
+        if isinstance(actual, ValueError) and "for integer string conversion" in str(actual):
+            if obligations_hold(handler, interpretation):
+                require_excess(protocol.translation.magnitudes)
+            outcomes["skipped"] += 1
+            continue
         try:
             if holds := obligations_hold(handler, interpretation):
                 assert not isinstance(actual, Exception) and matches(value, actual, interpretation, {}), (

@@ -25,7 +25,7 @@ class JobResults(NamedTuple):
 
     answers: dict[str, Any]  # by job: the exit code and JSON of a command, or what a function returned
     native_kernels: int  # how many kernels it has loaded as code of our compiler
-    errors: str  # its standard error
+    errors: str  # its standard error, without the progress of the samples, which depends on the clock
 
 
 def run_jobs(jobs: Sequence[str], folder: Path, **environment: str) -> JobResults:
@@ -38,7 +38,8 @@ def run_jobs(jobs: Sequence[str], folder: Path, **environment: str) -> JobResult
     done = subprocess.run(command, cwd=folder, env=variables, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     answers, native_kernels = json.loads(done.stdout.splitlines()[-1], object_hook=_without_measurements)
-    return JobResults(answers, native_kernels, done.stderr)
+    errors = (line for line in done.stderr.splitlines(keepends=True) if not line.startswith("beyond the bound: "))
+    return JobResults(answers, native_kernels, "".join(errors))
 
 
 def _without_measurements(fields: dict[str, Any]) -> dict[str, Any]:
