@@ -175,9 +175,9 @@ class SelectTranslator:
         if where:
             sql += f" WHERE {inputs.translate(where.this, BOOLEAN).sql}"
         if group:
-            keys = _translate_group_by(node, inputs, outputs)
-            _require_no_doubles(keys)
-            sql += f" GROUP BY {', '.join(term.sql for term in keys)}"
+            grouped = _translate_group_by(node, inputs, outputs)
+            _require_no_doubles(grouped)
+            sql += f" GROUP BY {', '.join(term.sql for term in grouped)}"
         if having:
             require(group and not any(_contains_node(item, "window") for item in node.expressions))
             sql += f" HAVING {both.translate(having.this, BOOLEAN).sql}"
