@@ -103,8 +103,8 @@ def run_installed(tmp_path, monkeypatch, capsys):
 
 
 def without_times(result):
-    """Leave out the seconds, and the sizes of the samples. Their work is counted a little differently in Pyodide."""
-    text = re.sub(r"also sampled [^:]*:", "also sampled ...:", result["text"])
+    """Leave out the seconds, and the number of sampled runs, which can differ by a few in the playground."""
+    text = re.sub(r"also sampled [\d,]+ runs", "also sampled ... runs", result["text"])
     return result["code"], re.sub(r"\d[\d.,]* s\b", "... s", text).splitlines()
 
 

@@ -285,7 +285,10 @@ class StateSpace(Storage):
     def call_sends(
         self, senders: Array, interrupted: Interrupted, meanwhile: Meanwhile = do_nothing, skipped: Array = NONE_SKIPPED
     ) -> bool:
-        """Like `call_receives`, for the sends of local states. `meanwhile` runs along with the calls, or before."""
+        """Like `call_receives`, for the sends of local states. `meanwhile` runs along with the calls, or before.
+
+        `build_sends` must get the same mask of `skipped` sends, and stores no step for them.
+        """
         batch = self._begin_sends(senders, skipped)
         meanwhile()
         return self._finish_sends(batch, interrupted)
