@@ -33,6 +33,11 @@ from tests.common.support.sampling import SEED, scale_budget
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
+QUERIES_WITH_DOUBLE_KEYS = [
+    "SELECT round(transitions / states, 1) AS ratio, count(*) FROM levels GROUP BY ratio HAVING ratio >= 0",
+    "SELECT DISTINCT states / transitions FROM levels WHERE transitions > 0",
+]
+
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
@@ -56,7 +61,7 @@ def query_rows(folder: Path, sql: str) -> list[list[Any]]:
 @pytest.mark.external
 def test_fixed_and_random_queries_give_the_same_results_without_spark(session: SparkSession, folder: Path) -> None:
     rng = random.Random(1 + SEED)
-    queries = [*DUCKDB_QUERIES, *(random_query(rng) for _ in range(scale_budget(30)))]
+    queries = [*DUCKDB_QUERIES, *QUERIES_WITH_DOUBLE_KEYS, *(random_query(rng) for _ in range(scale_budget(30)))]
     results = {sql: query_with_duckdb(folder, sql, None, 2**30) for sql in queries}
     by_duckdb = {sql: summary(sql, found) for sql, found in results.items() if found is not None}
     assert len(by_duckdb) > len(queries) / 2
@@ -71,6 +76,7 @@ def test_fixed_and_random_queries_give_the_same_results_without_spark(session: S
 def test_rows_are_merged_by_a_negative_zero_only_in_spark(folder, sql):
     assert query_with_duckdb(folder, sql, None, 2**30) is None
     assert query_with_duckdb(folder, sql.replace("/", "*"), None, 2**30) is not None
+    assert [row[0] for row in query_rows(folder, sql.replace("-7", "4"))] == [level / 4 for level in range(8)]
 
 
 def test_levels_add_up_to_the_search(folder: Path) -> None:

@@ -168,15 +168,15 @@ class SelectTranslator:
         require(terms)
         if distinct:
             allow_only(distinct)  # no DISTINCT ON
-            _require_no_doubles(terms)
         merges_rows = group or distinct or any(_contains_node(item, *AGGREGATES) for item in node.expressions)
         require(_count_explodes(node) <= (0 if merges_rows else 1))  # DuckDB would zip two lists, and not cross them
-        sql = f"{'SELECT DISTINCT' if distinct else 'SELECT'} {format_select_list(terms)} FROM {source}"
+        selected = [_refuse_negative_zero(term) for term in terms] if distinct else terms
+        sql = f"{'SELECT DISTINCT' if distinct else 'SELECT'} {format_select_list(selected)} FROM {source}"
         if where:
             sql += f" WHERE {inputs.translate(where.this, BOOLEAN).sql}"
         if group:
             grouped = _translate_group_by(node, inputs, outputs)
-            _require_no_doubles(grouped)
+            grouped += [_refuse_negative_zero(key) for key in grouped if key.type == DOUBLE]
             sql += f" GROUP BY {', '.join(term.sql for term in grouped)}"
         if having:
             require(group and not any(_contains_node(item, "window") for item in node.expressions))
@@ -276,9 +276,12 @@ def _count_explodes(select: Node) -> int:
     return sum(item.unalias().key == "explode" for item in select.expressions)
 
 
-def _require_no_doubles(keys: list[Term]) -> None:
-    """Leave to Spark a query that merges rows by a floating-point number. It turns -0.0 into 0.0 there."""
-    require(all(key.type != DOUBLE for key in keys))
+def _refuse_negative_zero(key: Term) -> Term:
+    """Return a key of DISTINCT or GROUP BY that raises an SQL error for -0.0, which only Spark turns into 0.0 there."""
+    if key.type != DOUBLE:
+        return key
+    is_negative_zero = f"{key.sql} = 0 AND signbit({key.sql})"
+    return key._replace(sql=f"(CASE WHEN {is_negative_zero} THEN error('negative zero') ELSE {key.sql} END)")
 
 
 def _translate_group_by(select: Node, inputs: Scope, outputs: Scope) -> list[Term]:
