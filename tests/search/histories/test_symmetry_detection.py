@@ -94,3 +94,18 @@ def test_a_sample_detects_a_frequent_asymmetry(monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setattr(symmetry_reduction, "MAX_FULL_CHECK_PAIRS", 1)
     with pytest.raises(UsageError, match="--symmetry does not apply"):
         explore_histories(calls_of(RefusesTheThird(), bounds), bounds, ("NoNeedlessDelay",), by_symmetry=True)
+
+
+@pytest.mark.parametrize("most_events", [0, 5, 40])
+def test_lack_of_memory_for_the_hashes_ends_in_incomplete(most_events: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    reserve_symmetry = symmetry_reduction.reserve_symmetry
+
+    def reserve_little(tables: Any, events: int) -> Any:
+        if events > most_events:
+            raise MemoryError
+        return reserve_symmetry(tables, events)
+
+    monkeypatch.setattr(symmetry_reduction, "reserve_symmetry", reserve_little)
+    bounds = Bounds(3, 3)
+    result = explore_histories(calls_of(RST(), bounds), bounds, ("CausalOrder",), is_symmetric=True)
+    assert (result.verdict, result.stopped) == ("incomplete", "memory is exhausted")
