@@ -405,7 +405,7 @@ def test_a_signal_ends_a_hanging_model_as_in_one_process_and_leaves_no_worker(st
     outcomes = []
     for workers in "12":
         Path("hanging").unlink(missing_ok=True)
-        child = start_command("Hangs", start, "--workers", workers)
+        child = start_command("Hangs", start, "--workers", workers, "--no-strict")  # a sample would hang first
         while not Path("hanging").exists():
             assert child.poll() is None
             time.sleep(0.02)
