@@ -232,7 +232,8 @@ def test_a_mutant_of_the_solution_is_solved_exactly_if_it_is_right(name, without
     solved, right = [], []
     changes = list(mutants(edit(name, SOLUTIONS[name]), mutate))
     for change, mutant in changes:
-        source = with_bounded_loops(mutant, 129)  # a sampled round has up to 128 sends
+        # The samples would go beyond a constant bound. A right loop takes a packet from the buffer in each iteration.
+        source = with_bounded_loops(mutant, "len(state.buffer)")
         solved += [change] * (submit(name, source).verdict == "Solved")
         right += [change] * is_right_in_random_runs(name, source)
     print(f"{name}: {len(changes)} mutants, of which these are right: {right}")
