@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
 QUERIES_WITH_DOUBLE_KEYS = [
-    "SELECT round(transitions / states, 1) AS ratio, count(*) FROM levels GROUP BY ratio HAVING ratio >= 0",
+    "SELECT round(transitions / (1 + states), 1) AS ratio, count(*) FROM levels GROUP BY ratio",
     "SELECT DISTINCT states / transitions FROM levels WHERE transitions > 0",
 ]
 
@@ -77,6 +77,11 @@ def test_rows_are_merged_by_a_negative_zero_only_in_spark(folder, sql):
     assert query_with_duckdb(folder, sql, None, 2**30) is None
     assert query_with_duckdb(folder, sql.replace("/", "*"), None, 2**30) is not None
     assert [row[0] for row in query_rows(folder, sql.replace("-7", "4"))] == [level / 4 for level in range(8)]
+
+
+@pytest.mark.parametrize("sql", QUERIES_WITH_DOUBLE_KEYS, ids=["GROUP BY", "DISTINCT"])
+def test_rows_are_merged_by_other_doubles_without_spark(folder, sql):
+    assert query_with_duckdb(folder, sql, None, 2**30) is not None
 
 
 def test_levels_add_up_to_the_search(folder: Path) -> None:

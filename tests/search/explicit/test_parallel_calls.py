@@ -419,6 +419,21 @@ def test_a_signal_ends_a_hanging_model_as_in_one_process_and_leaves_no_worker(st
 
 
 @pytest.mark.slow
+@needs_posix
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, SIGKILL])
+def test_a_signal_ends_a_sample_that_hangs_beside_the_search(number) -> None:
+    child = start_command("Hangs", "fork", "--workers", "2")
+    while not Path("hanging").exists():
+        assert child.poll() is None
+        time.sleep(0.02)
+    child.send_signal(number)
+    _, errors = child.communicate()
+    assert child.returncode in ([-number] if number == SIGKILL else [3, 130])  # 130 if the search has not begun
+    assert "Traceback" not in errors
+    assert_session_ends(child.pid)
+
+
+@pytest.mark.slow
 def test_the_time_limit_ends_a_model_that_hangs_in_a_worker(monkeypatch) -> None:
     log = force_workers(monkeypatch)
     run_check("rst", 1, engine="states")  # loads the kernels
