@@ -13,7 +13,7 @@ from precede.checker.search.beyond.sampling import sample_beyond
 from precede.checker.search.beyond.sizes import Size
 from precede.checker.search.beyond.subject import Subject, play_plan
 from precede.checker.search.beyond.work import WorkMeter
-from tests.common.support.sampling import choose_seeds
+from tests.common.support.sampling import choose_seeds, scale_budget
 
 PROBLEMS = {
     "right": ("rst", {"channel": "fifo"}, False),
@@ -41,13 +41,16 @@ def test_both_runs_agree_on_random_plans(case):
     problem = build_problem(model, **options)
     subject = Subject(problem if "properties" in options else add_implied_properties(problem))
     failures = 0
-    for seed in choose_seeds(25):
+    for count, seed in enumerate(choose_seeds(2000), 1):
         trial = Trial(subject, size := Size(3 + seed % 2, 0, True, 0), seed, seed)
         opening = trial.draw_opening()
         plan = Plan(size.processes, (*opening, *trial.draw_ending(opening, 1)))
         fast = play(subject, plan, is_fast=True)
         assert fast == play(subject, plan, is_fast=False), plan
         failures += fast[0]
+        # Few plans violate TotalOrder or Agreement, so a wrong model gets more of them until one does.
+        if count >= scale_budget(25) and (failures or not is_wrong):
+            break
     assert bool(failures) == is_wrong
 
 
