@@ -6,6 +6,7 @@ the first message of process 2.
 """
 
 import threading
+from contextlib import contextmanager
 
 import pytest
 
@@ -13,7 +14,6 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.scenario import parse_scenario
 from precede.checker.output.stepper import Stepper
 from precede.checker.output.stepper.server import StepServer
-from precede.checker.output.viewer import render_page
 from tests.common.fixtures.schedules import calls_of
 from tests.common.support.browser import (
     console_messages,
@@ -30,14 +30,20 @@ from tests.common.support.browser import (
 BOUNDS = Bounds(3, 3)
 
 
-@pytest.fixture(scope="module")
-def server():
-    with StepServer(Stepper(calls_of("rst", BOUNDS, ("RST-1b",)), BOUNDS)) as server:
+@contextmanager
+def serve(stepper):
+    with StepServer(stepper) as server:
         thread = threading.Thread(target=server.serve_forever, daemon=True)
         thread.start()
         yield server
         server.shutdown()
         thread.join()
+
+
+@pytest.fixture(scope="module")
+def server():
+    with serve(Stepper(calls_of("rst", BOUNDS, ("RST-1b",)), BOUNDS)) as server:
+        yield server
 
 
 @pytest.fixture
@@ -132,29 +138,29 @@ def test_the_page_contacts_only_its_own_server(opened, server):
 
 
 @pytest.mark.slow
-def test_a_choice_says_what_it_depends_on_and_has_the_scenarios_names(browser, tmp_path):
+def test_a_choice_says_what_it_depends_on_and_has_the_scenarios_names(browser):
     scenario = parse_scenario("processes 2\nhello: 1 -> 2\nbye: 1 -> 2", "two")
     bounds = Bounds(2, 2, channel="fifo")
-    state = Stepper(calls_of("gk", bounds), bounds, scenario).state([0])
-    (tmp_path / "step.html").write_text(render_page([state], main="stepping.js"), "utf-8")
-    browser.get(f"{(tmp_path / 'step.html').as_uri()}#step=1")
+    with serve(Stepper(calls_of("gk", bounds), bounds, scenario)) as server:
+        browser.get(server.address)
+        take_steps(browser, "send hello to 2")
     choices = [button.text for button in find(browser, ".choices button")]
     assert choices == ["receive hello at 2", "send bye to 2", "send bye to 2 (depends on hello)"]
+    assert console_messages(browser) == []
 
 
 def test_a_click_after_the_end_of_the_server_says_so_and_keeps_the_run(browser):
     from selenium.webdriver.support.ui import WebDriverWait
 
-    with StepServer(Stepper(calls_of("rst", BOUNDS), BOUNDS)) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+    with serve(Stepper(calls_of("rst", BOUNDS), BOUNDS)) as server:
         browser.get(server.address)
         take_steps(browser, "send 1.1 to 2")
-        server.shutdown()
     find(browser, ".choices button")[0].click()
     (alert,) = WebDriverWait(browser, 30).until(lambda page: find(page, "[role=alert]"))
     assert alert.text.startswith("precede step is no longer running") and current_step(browser) == 1
     press(browser, "\ue012")  # the left arrow
-    assert current_step(browser) == 0 and all("ERR_" in message for message in console_messages(browser))
+    assert current_step(browser) == 0
+    assert [message for message in console_messages(browser) if "ERR_" not in message] == []
 
 
 @pytest.mark.slow
