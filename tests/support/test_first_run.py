@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 import time
+from contextlib import ExitStack
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -162,6 +163,14 @@ def test_a_small_job_compiles_its_kernels_once_it_has_taken_too_long(use_folders
         assert (kernel(2), kernels.list_cached_kernels()) == (4, frozenset())
         kernels._Interpretation.seconds_left = 0
         assert (kernel(3), len(kernels.list_cached_kernels())) == (6, 1)
+
+
+def test_kernels_are_compiled_after_small_jobs_that_overlapped_as_in_two_threads(use_folders, tmp_path, monkeypatch):
+    use_folders(tmp_path)
+    monkeypatch.setattr(kernels._Interpretation, "seconds_left", 100)
+    with ExitStack() as later_job, kernels.avoid_compiling(is_small=True):
+        later_job.enter_context(kernels.avoid_compiling(is_small=True))
+    assert (kernels.kernel(double)(2), len(kernels.list_cached_kernels())) == (4, 1)
 
 
 def test_kernels_that_run_as_python_use_none_of_the_time_limit(use_folders, tmp_path, monkeypatch) -> None:

@@ -74,12 +74,14 @@ class _Interpretation:
 @contextmanager
 def avoid_compiling(is_small: bool) -> Iterator[None]:
     """If a job `is_small`, begin with plain Python for kernels that are not cached. The outermost block decides."""
-    before = _Interpretation.is_wanted
-    _Interpretation.is_wanted = is_small if before is None else before
+    if _Interpretation.is_wanted is not None:  # it restores nothing: in another thread, it may outlast the outer block
+        yield
+        return
     try:
+        _Interpretation.is_wanted = is_small
         yield
     finally:
-        _Interpretation.is_wanted = before
+        _Interpretation.is_wanted = None
 
 
 def kernel(function: Callable[Parameters, Returned]) -> TypedKernel[Parameters, Returned]:
