@@ -47,6 +47,23 @@ def test_buttons_keys_and_the_slider_move_through_the_run(opened, rst_1b):
     assert current_step(browser) == 2
 
 
+@pytest.mark.slow
+def test_the_address_has_the_step_at_which_a_long_drag_of_the_slider_ends(opened, rst_1b):
+    from selenium.webdriver.support.ui import WebDriverWait
+
+    browser = opened(rst_1b, fragment="#step=0")
+    drag = """
+    const slider = document.querySelector("input[type=range]");
+    document.body.style.display = "none";  // without the layout, the steps come as quickly as on a fast machine
+    for (const step of arguments[0]) {
+      slider.value = step;
+      slider.dispatchEvent(new Event("input"));
+    }
+    """
+    browser.execute_script(drag, [1, 2] * 150 + [3])
+    WebDriverWait(browser, 5).until(lambda page: fragment(page) == "#step=3")
+
+
 def test_a_step_marks_what_it_changes(opened, rst_1b):
     browser = opened(rst_1b, fragment="#step=4")
     assert text(browser, ".state.acted h3").startswith("process 2")

@@ -10,6 +10,11 @@
 
 import { isBranch, lastStepOf } from "./run.js";
 
+// Chromium drops all changes of the address beyond 200 in ten seconds, which a dragged slider reaches. So beyond half
+// of that, the address is written only when the view has come to rest.
+const WRITE_LIMIT = 100, LIMIT_PERIOD_MS = 10_000, REST_MS = 200;
+let writeTimes = [], pendingWrite;
+
 // `opensAtEnd(run)` says whether a run is shown in whole if the address names no step.
 export function read(runs, opensAtEnd) {
   const found = new URLSearchParams(location.hash.slice(1));
@@ -55,7 +60,19 @@ export function write(view, runs, more = {}) {
   if (view.theme) found.set("theme", view.theme);
   for (const [name, value] of Object.entries(more)) if (value) found.set(name, value);
   const address = `#${found.toString().replaceAll("%2C", ",")}`;
-  if (address !== location.hash) changeHistory("replaceState", address);
+  clearTimeout(pendingWrite);
+  if (address !== location.hash) replaceAddress(address);
+}
+
+function replaceAddress(address) {
+  const now = performance.now();
+  writeTimes = writeTimes.filter((time) => now - time < LIMIT_PERIOD_MS);
+  if (writeTimes.length < WRITE_LIMIT) {
+    writeTimes.push(now);
+    changeHistory("replaceState", address);
+  } else {
+    pendingWrite = setTimeout(() => changeHistory("replaceState", address), REST_MS);
+  }
 }
 
 // Let the browser's Back return to the present view.
