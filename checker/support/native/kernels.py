@@ -74,7 +74,8 @@ class _Interpretation:
 @contextmanager
 def avoid_compiling(is_small: bool) -> Iterator[None]:
     """If a job `is_small`, begin with plain Python for kernels that are not cached. The outermost block decides."""
-    if _Interpretation.is_wanted is not None:  # it restores nothing: in another thread, it may outlast the outer block
+    if _Interpretation.is_wanted is not None:
+        # Leave the flag to the block that set it. This one may be in another thread, and end later.
         yield
         return
     try:

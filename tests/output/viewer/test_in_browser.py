@@ -61,7 +61,8 @@ def test_the_address_has_the_step_at_which_a_long_drag_of_the_slider_ends(opened
     }
     """
     browser.execute_script(drag, [1, 2] * 150 + [3])
-    WebDriverWait(browser, 5).until(lambda page: fragment(page) == "#step=3")
+    assert current_step(browser) == 3
+    assert WebDriverWait(browser, 5).until(lambda page: fragment(page) == "#step=3", "the address has an earlier step")
 
 
 def test_a_step_marks_what_it_changes(opened, rst_1b):
