@@ -83,6 +83,20 @@ def press(browser, *keys):
     ActionChains(browser).send_keys(*keys).perform()
 
 
+def drag_slider(browser, steps, then=""):
+    """Move the slider to each of the steps, and then run the script `then` before any timer can fire."""
+    drag = """
+    const slider = document.querySelector("input[type=range]");
+    document.body.style.display = "none";  // without the layout, the steps come as quickly as on a fast machine
+    for (const step of arguments[0]) {
+      slider.value = step;
+      slider.dispatchEvent(new Event("input"));
+    }
+    document.body.style.display = "";
+    """
+    browser.execute_script(drag + then, steps)
+
+
 def current_step(browser):
     """Return the number of the trace step that the page's slider selects."""
     return int(browser.execute_script("return document.querySelector('input[type=range]').value"))

@@ -14,7 +14,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.semantics import Run
 from precede.checker.core.trace import read_trace
 from tests.common.fixtures.schedules import calls_of, hostile_trace, random_trace
-from tests.common.support.browser import click, current_step, find, fragment, press, requested_urls, text
+from tests.common.support.browser import click, current_step, drag_slider, find, fragment, press, requested_urls, text
 
 REFUTATIONS = Path(__file__).parents[3] / "proofs" / "refutations"
 EVIL = '</script><script>window.hit=1</script><img src=x onerror="window.hit=2"><b>bold</b>'
@@ -52,17 +52,16 @@ def test_the_address_has_the_step_at_which_a_long_drag_of_the_slider_ends(opened
     from selenium.webdriver.support.ui import WebDriverWait
 
     browser = opened(rst_1b, fragment="#step=0")
-    drag = """
-    const slider = document.querySelector("input[type=range]");
-    document.body.style.display = "none";  // without the layout, the steps come as quickly as on a fast machine
-    for (const step of arguments[0]) {
-      slider.value = step;
-      slider.dispatchEvent(new Event("input"));
-    }
-    """
-    browser.execute_script(drag, [1, 2] * 150 + [3])
-    assert current_step(browser) == 3
-    assert WebDriverWait(browser, 5).until(lambda page: fragment(page) == "#step=3", "the address has an earlier step")
+    drag_slider(browser, [1, 2] * 150 + [3])
+    WebDriverWait(browser, 5).until(lambda page: fragment(page) == "#step=3")
+
+
+@pytest.mark.slow
+def test_an_address_that_is_opened_right_after_a_long_drag_stays(opened, rst_1b):
+    browser = opened(rst_1b, fragment="#step=0")
+    drag_slider(browser, [1, 2] * 60 + [3], then='location.hash = "#step=4"')
+    browser.execute_async_script("setTimeout(arguments[0], 500)")
+    assert (current_step(browser), fragment(browser)) == (4, "#step=4")
 
 
 def test_a_step_marks_what_it_changes(opened, rst_1b):

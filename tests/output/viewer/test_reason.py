@@ -12,8 +12,10 @@ from tests.common.support.accessibility import find_barriers
 from tests.common.support.browser import (
     click_button,
     current_step,
+    drag_slider,
     emulate_screen,
     find,
+    fragment,
     list_out_of_sight,
     overflows,
     phone_screen,
@@ -136,6 +138,15 @@ def test_an_example_has_its_reason_where_a_counterexample_has(opened):
     assert texts(browser, ".why code")[0] == "isinstance(packet, Signal)" and find_barriers(browser) == []
     click_button(browser, "Process")  # a step beyond the example
     assert not find(browser, ".why")
+
+
+@pytest.mark.slow
+def test_back_from_a_link_returns_to_the_step_at_which_a_long_drag_ended(opened, tmp_path):
+    browser = opened(page_of(find_counterexample("overwrite", tmp_path)))
+    last = current_step(browser)
+    drag_slider(browser, [1, 2] * 60 + [last], then='document.querySelector(".why .to-line").click()')
+    browser.back()
+    assert fragment(browser) == f"#step={last}"
 
 
 def test_a_link_keeps_the_reason_beside_the_source_and_back_returns(opened, tmp_path):

@@ -13,7 +13,10 @@ import { isBranch, lastStepOf } from "./run.js";
 // Chromium drops all changes of the address beyond 200 in ten seconds, which a dragged slider reaches. So beyond half
 // of that, the address is written only when the view has come to rest.
 const WRITE_LIMIT = 100, LIMIT_PERIOD_MS = 10_000, REST_MS = 200;
-let writeTimes = [], pendingWrite;
+let writeTimes = [], pendingAddress = null, restTimer;
+
+// An address that still waits belongs to the entry of the history that the reader has just left.
+addEventListener("popstate", dropPendingAddress);
 
 // `opensAtEnd(run)` says whether a run is shown in whole if the address names no step.
 export function read(runs, opensAtEnd) {
@@ -60,7 +63,7 @@ export function write(view, runs, more = {}) {
   if (view.theme) found.set("theme", view.theme);
   for (const [name, value] of Object.entries(more)) if (value) found.set(name, value);
   const address = `#${found.toString().replaceAll("%2C", ",")}`;
-  clearTimeout(pendingWrite);
+  dropPendingAddress();
   if (address !== location.hash) replaceAddress(address);
 }
 
@@ -71,12 +74,24 @@ function replaceAddress(address) {
     writeTimes.push(now);
     changeHistory("replaceState", address);
   } else {
-    pendingWrite = setTimeout(() => changeHistory("replaceState", address), REST_MS);
+    pendingAddress = address;
+    restTimer = setTimeout(writePendingAddress, REST_MS);
   }
+}
+
+function writePendingAddress() {
+  if (pendingAddress) changeHistory("replaceState", pendingAddress);
+  dropPendingAddress();
+}
+
+function dropPendingAddress() {
+  clearTimeout(restTimer);
+  pendingAddress = null;
 }
 
 // Let the browser's Back return to the present view.
 export function remember() {
+  writePendingAddress();
   changeHistory("pushState", location.href);
 }
 
