@@ -29,7 +29,7 @@ from precede.checker.core.bounds import Bounds  # noqa: E402
 from precede.checker.core.problem import Problem  # noqa: E402
 from precede.checker.search.beyond.sampling import Sampling  # noqa: E402
 from tests.common.support import java, module_isolation, platforms, released, sampling, shared_spark, tiers  # noqa: E402
-from tests.common.support.browser import start_browser, unavailable_reason  # noqa: E402
+from tests.common.support.browser import console_messages, start_browser, unavailable_reason  # noqa: E402
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
@@ -197,13 +197,20 @@ def pytest_sessionfinish() -> None:
 
 
 @pytest.fixture(scope="session")
-def browser() -> Iterator[Any]:
+def shared_browser() -> Iterator[Any]:
     """One browser for all tests of pages; they are skipped where there is none."""
     reason = unavailable_reason()
     if reason:
         pytest.skip(reason)
     with start_browser() as driver:
         yield driver
+
+
+@pytest.fixture
+def browser(shared_browser: Any) -> Any:
+    """The shared browser, without the console messages of earlier tests."""
+    console_messages(shared_browser)
+    return shared_browser
 
 
 def _restrict_marks_to_cases(items: Iterable[pytest.Item]) -> None:

@@ -304,7 +304,6 @@ def serve(folder):
 def page(browser, built):
     """Each test has another port, and so an empty storage."""
     with serve(built) as (address, requested):
-        console_messages(browser)
         browser.get(address)
         yield address, requested
         browser.get("about:blank")
@@ -522,7 +521,6 @@ fetch("{other}/")
         assert "line 5" in text(browser, "#report") and requested_from_other == []
     browser.get(link[:-20])
     wait_for(browser, lambda: "cannot be read" in text(browser, "#about"))
-    console_messages(browser)
 
 
 @pytest.mark.external

@@ -81,7 +81,6 @@ def search_links(browser, site, words):
 
 def test_the_search_finds_a_flag_and_nothing_is_loaded_from_another_host(browser, site):
     requested_urls(browser)
-    console_messages(browser)
     assert "reference/model-interface.html" in search(browser, site, "--partial-sends")
     assert [url for url in requested_urls(browser) if not url.startswith((site, "data:"))] == []
     assert console_messages(browser) == []
@@ -136,7 +135,6 @@ def test_axe_finds_no_barrier_on_a_dark_page_with_tabs_of_code(browser, site):
         browser.get(f"{site}one-page.html")
         assert find(browser, "body[data-md-color-scheme=slate]") and find_barriers(browser) == []
     finally:
-        console_messages(browser)  # the next test would find the error of the missing page
         browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": []})
 
 
