@@ -54,6 +54,7 @@ def test_the_address_has_the_step_at_which_a_long_drag_of_the_slider_ends(opened
     browser = opened(rst_1b, fragment="#step=0")
     drag_slider(browser, [1, 2] * 150 + [3])
     WebDriverWait(browser, 5).until(lambda page: fragment(page) == "#step=3")
+    assert (current_step(browser), fragment(browser)) == (3, "#step=3")
 
 
 @pytest.mark.slow
